@@ -110,6 +110,21 @@ impl LogReader {
         Ok(Some(slice))
     }
 
+    /// Returns the header of the batch that contains an offset.
+    pub fn header_at(&self, offset: Offset) -> Result<Option<BatchHeader>, StorageError> {
+        let Some(batch) = batch_at(&|offset| self.segment_of(offset), offset, Offset(offset.0 + 1))? else {
+            return Ok(None);
+        };
+        let mut header = None;
+        batch.segment.walk(batch.start, batch.end, u64::MAX, &mut |found, _| {
+            if let Frame::Batch(found_header, _) = found.frame {
+                header = Some(found_header);
+            }
+            Ok(false)
+        })?;
+        Ok(header)
+    }
+
     /// Returns how many bytes of its segment lie before the batch with this offset, and the length of that segment.
     pub fn position_of(&self, offset: Offset) -> Result<Option<(u64, u64)>, StorageError> {
         let batch = batch_at(&|offset| self.segment_of(offset), offset, Offset(i64::MAX))?;

@@ -200,16 +200,16 @@ fn a_consumer_reaches_the_end_after_the_last_records_are_removed() {
         batch.push(&Record::new(Some(key), value, 1_000));
         assert_eq!(calls::produce(wire, "t", 0, -1, batch.build().expect("a batch")).expect("answers").error_code, 0);
     };
-    let counts_and_ends = |wire: &mut Wire| -> Vec<(i32, i64)> {
+    let markers_and_ends = |wire: &mut Wire| -> Vec<(bool, i64)> {
         let batches = calls::batches(wire, "t", 0, 0).expect("reads");
-        batches.iter().map(|batch| (batch.header.count, batch.header.next_offset().0)).collect()
+        batches.iter().map(|batch| (batch.header.is_control(), batch.header.next_offset().0)).collect()
     };
 
     write(&mut wire, "kept", Some("value"));
     write(&mut wire, "deleted", Some("value"));
     write(&mut wire, "deleted", None);
-    wait::until("an empty batch leads to the end", DEADLINE, || counts_and_ends(&mut wire) == [(1, 1), (0, 3)]);
+    wait::until("a marker leads to the end", DEADLINE, || markers_and_ends(&mut wire) == [(false, 1), (true, 3)]);
 
     write(&mut wire, "later", Some("value"));
-    assert_eq!(counts_and_ends(&mut wire), [(1, 1), (1, 4)]);
+    assert_eq!(markers_and_ends(&mut wire), [(false, 1), (false, 4)]);
 }

@@ -160,7 +160,9 @@ pub fn batches(wire: &mut Wire, topic: &str, partition: i32, mut from: i64) -> i
 
 /// Returns all records from an offset to the end of a partition.
 pub fn read_all(wire: &mut Wire, topic: &str, partition: i32, from: i64) -> io::Result<Vec<Record>> {
-    let batches = batches(wire, topic, partition, from)?;
+    let mut batches = batches(wire, topic, partition, from)?;
+    // A marker without a producer only covers the end of a compacted log.
+    batches.retain(|batch| !batch.header.is_control() || batch.header.producer_id >= 0);
     let read = batches.iter().flat_map(|batch| records(batch, 256 << 20).expect("a batch that inflates"));
     Ok(read.map(|record| record.expect("a record")).filter(|record| record.offset >= from).collect())
 }

@@ -66,6 +66,8 @@ pub struct CompactionOptions {
     pub min_lag_ms: i64,
     /// `delete.retention.ms`: how long a tombstone stays after a pass has first seen it.
     pub delete_retention_ms: i64,
+    /// `compaction.keep.last.record`: the offset at which a tombstone stays after its time.
+    pub kept_offset: Option<Offset>,
     /// Memory for the map of keys.
     pub map_bytes: usize,
     /// Limit for the decompressed records of one batch.
@@ -134,7 +136,8 @@ impl LogHandle {
             return dirtiness;
         }
 
-        let is_horizon_reached = last_pass.is_none_or(|last| last.next_horizon <= options.now.0);
+        let is_horizon_reached =
+            last_pass.is_none_or(|last| last.may_drop_tombstones(options.now, options.kept_offset));
         dirtiness.may_drop_tombstones = is_horizon_reached && !segments.is_empty() && end >= compacted_up_to;
         for segment in segments {
             let content = segment.content.read();
@@ -171,7 +174,7 @@ impl LogHandle {
 
         let end = end_of(&segments);
         let mut newest = KeyMap::new(options.map_bytes);
-        if shared.last_pass.lock().is_none_or(|last| last.next_horizon <= options.now.0) {
+        if shared.last_pass.lock().is_none_or(|last| last.may_drop_tombstones(options.now, options.kept_offset)) {
             read_expired_tombstones(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
         }
         let until = read_keys(shared, &segments, compacted_up_to, &mut newest, options, throttle)?;
@@ -194,7 +197,8 @@ impl LogHandle {
         }
 
         let next_horizon = rules.next_horizon.get();
-        *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes, next_horizon });
+        let kept_offset = options.kept_offset.filter(|offset| *offset < end);
+        *shared.last_pass.lock() = Some(LastPass { end, needed_bytes: done.needed_bytes, next_horizon, kept_offset });
         let is_stuck = until <= compacted_up_to && end > compacted_up_to && done.segments == 0;
         Ok(CompactionResult { is_stuck, ..done })
     }

@@ -104,6 +104,9 @@ impl<'a> Rules<'a> {
         let horizon = options.now.0.saturating_add(options.delete_retention_ms);
         let mut keeps_tombstone = false;
         let left = filtered(batch, options.inflated_bytes, horizon, &mut |record| {
+            if options.kept_offset == Some(Offset(record.offset)) {
+                return true;
+            }
             let stays = self.keeps(record, drops_tombstones);
             keeps_tombstone |= stays && record.is_tombstone;
             stays

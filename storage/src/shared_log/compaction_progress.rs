@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_protocol::records::batch::RecordsError;
 
 use super::SharedLog;
@@ -31,6 +31,16 @@ pub(crate) struct LastPass {
     pub(crate) needed_bytes: Option<u64>,
     /// When the first of the tombstones that it kept may be removed; `i64::MAX` without any.
     pub(crate) next_horizon: i64,
+    /// The offset at which it has left a tombstone alone, if there is one. That does not count for `next_horizon`.
+    pub(crate) kept_offset: Option<Offset>,
+}
+
+impl LastPass {
+    /// Whether one of the tombstones that it kept may be removed by a pass with these options.
+    pub(crate) fn may_drop_tombstones(&self, now: Timestamp, kept_offset: Option<Offset>) -> bool {
+        let is_released = self.kept_offset.is_some() && self.kept_offset != kept_offset;
+        is_released || self.next_horizon <= now.0
+    }
 }
 
 /// The first batch whose records compaction could not read.

@@ -36,6 +36,7 @@ fn options(log: &Log, wall: i64) -> CompactionOptions {
         now: Timestamp(wall),
         min_lag_ms: 0,
         delete_retention_ms: RETENTION_MS,
+        kept_offset: None,
         map_bytes: 1 << 20,
         log_start: Offset(0),
         inflated_bytes: 1 << 20,

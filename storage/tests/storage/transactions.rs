@@ -102,6 +102,7 @@ fn compact(log: &Log, last_stable_offset: Offset) -> usize {
         now: Timestamp(1_000_000),
         min_lag_ms: 0,
         delete_retention_ms: 1_000,
+        kept_offset: None,
         map_bytes: 1 << 20,
         log_start: Offset(0),
         inflated_bytes: 1 << 20,

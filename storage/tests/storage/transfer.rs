@@ -221,6 +221,7 @@ fn received_log_knows_what_was_compacted() {
         now: Timestamp(2_000),
         min_lag_ms: 0,
         delete_retention_ms: 0,
+        kept_offset: None,
         map_bytes: 1 << 16,
         log_start: Offset(0),
         inflated_bytes: 1 << 20,

@@ -72,6 +72,7 @@ impl TestLog {
             now: Timestamp(self.wall),
             min_lag_ms: 0,
             delete_retention_ms: 1000,
+            kept_offset: None,
             map_bytes: self.map_bytes,
             inflated_bytes: self.limit,
             segment_bytes: 0,

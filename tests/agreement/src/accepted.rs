@@ -263,6 +263,14 @@ const ACCEPTED: &[Accepted] = &[
     stays(
         None,
         "*",
+        "*configs[compaction.keep.last.record]",
+        ("absent", "{*"),
+        Reason::Design,
+        "This topic setting keeps the last tombstone of a partition, which Kafka always does.",
+    ),
+    stays(
+        None,
+        "*",
         "*configs[delivery.delay.enable]",
         ("absent", "{*"),
         Reason::Design,

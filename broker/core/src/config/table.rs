@@ -8,6 +8,7 @@ use super::{ConfigDef, ConfigType::*};
 #[rustfmt::skip]
 pub const TOPIC: &[ConfigDef] = &[
     ConfigDef { name: "cleanup.policy", kind: List, default: Some("delete"), read_only: false, sensitive: false, doc: "What to do with old segments: delete removes them by age and size, compact keeps the newest record of each key." },
+    ConfigDef { name: "compaction.keep.last.record", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether compaction keeps the record at the last offset of a partition. If that is a tombstone, its key is not erased until another record follows." },
     ConfigDef { name: "compression.gzip.level", kind: Int, default: Some("-1"), read_only: false, sensitive: false, doc: "The gzip level that the broker compresses with; -1 for the codec's default." },
     ConfigDef { name: "compression.lz4.level", kind: Int, default: Some("9"), read_only: false, sensitive: false, doc: "Has no effect: the LZ4 encoder has only one level." },
     ConfigDef { name: "compression.type", kind: Text, default: Some("producer"), read_only: false, sensitive: false, doc: "producer keeps batches as they were sent; with any other value the broker recompresses them." },

@@ -62,6 +62,8 @@ pub struct TopicConfig {
     pub max_compaction_lag_ms: i64,
     /// `delete.retention.ms`
     pub delete_retention_ms: i64,
+    /// `compaction.keep.last.record`
+    pub keeps_last_record: bool,
     /// `delivery.delay.enable`
     pub delays_delivery: bool,
     /// `errors.deadletterqueue.group.enable`
@@ -142,6 +144,7 @@ impl TopicConfig {
             min_compaction_lag_ms: number("min.compaction.lag.ms"),
             max_compaction_lag_ms: number("max.compaction.lag.ms"),
             delete_retention_ms: number("delete.retention.ms"),
+            keeps_last_record: flag("compaction.keep.last.record"),
             delays_delivery: flag("delivery.delay.enable"),
             takes_dead_letters: flag("errors.deadletterqueue.group.enable"),
             schemas: SchemaRules::from_values(value),

@@ -30,6 +30,9 @@ use highwater_services::shell::Shell;
 pub use self::records::copy_records;
 pub use self::source::Source;
 
+/// How the client id of a mirror begins. A source of our own then sends the batches as it stores them.
+pub const CLIENT_ID_PREFIX: &str = "highwater-mirror-";
+
 /// Has the controller change a mirror. Completes once this node's image includes the result.
 pub async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {
     let request = Request::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));

@@ -14,6 +14,7 @@ use highwater_services::outgoing::Guard;
 use highwater_services::shell::Shell;
 use tokio::sync::OnceCell;
 
+use super::CLIENT_ID_PREFIX;
 use super::settings::{MirrorSettings, properties};
 use super::token::add_login;
 
@@ -52,7 +53,7 @@ impl Source {
 
 fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
     let bootstrap = mirror.settings.get(SOURCE).ok_or("a mirror needs a source: name its brokers as HOST:PORT")?;
-    let mut builder = Client::builder(bootstrap).client_id(format!("highwater-mirror-{}", mirror.name));
+    let mut builder = Client::builder(bootstrap).client_id(format!("{CLIENT_ID_PREFIX}{}", mirror.name));
     for (key, value) in properties(mirror, SOURCE).filter(|(key, _)| !source_token::PROPERTIES.contains(key)) {
         builder = builder.set(key, value).map_err(|error| format!("{SOURCE}: {error}"))?;
     }

@@ -234,6 +234,7 @@ impl Node {
             min_lag_ms: config.min_compaction_lag_ms,
             // A tombstone stays for this long by the latest clock.
             delete_retention_ms: config.delete_retention_ms.saturating_add(clock.dispute_ms),
+            kept_offset: config.keeps_last_record.then_some(Offset(last_stable_offset.0 - 1)),
             map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
             inflated_bytes: config.max_decompressed_bytes,
             // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments

@@ -160,6 +160,17 @@ impl Reads {
         }
     }
 
+    /// Whether the batch on the disk that contains an offset has fewer records than offsets.
+    pub fn has_removed_records(&self, partition: &Arc<dyn Partition>, offset: Offset) -> bool {
+        match partition.reader().header_at(offset) {
+            Ok(header) => header.is_some_and(|header| header.count <= header.last_offset_delta),
+            Err(error) => {
+                self.report(partition, error);
+                false
+            }
+        }
+    }
+
     /// Finds the batches that a queue wants, or else the next one below `end`.
     pub(crate) fn find_wanted(
         &self,

@@ -52,6 +52,7 @@ fn compact(log: &Log) -> Result<(), StorageError> {
         now: Timestamp(1_000),
         min_lag_ms: 0,
         delete_retention_ms: 1_000,
+        kept_offset: None,
         map_bytes: 1 << 16,
         log_start: Offset(0),
         inflated_bytes: 1 << 16,

@@ -1,17 +1,16 @@
 //! Leads a consumer past the last offsets of a log or a batch, after compaction has removed their records.
 //!
 //! It would otherwise wait below the end for ever. So it gets a batch that covers these offsets, and that is not stored.
-//! For most clients that is an empty one, as in Kafka. Older clients fail at a response without records, and get a
-//! *bridge*: a batch whose only record lies before the requested offset, so that they drop it (decision 0029).
+//! [`Cover`] says which client gets what, and decision 0029 says why.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use highwater_node::Partition;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::records::batch::{Batch, stamp, stamp_last_offset_delta};
-use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::builder::{BatchBuilder, Marker};
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
 use highwater_services::read::{Reads, Records};
@@ -22,7 +21,18 @@ use crate::api::records::batch::INFLATED_HERE;
 /// Key and value of a bridge that has no record to repeat. Deserializers of text, numbers and JSON all accept it.
 const PLACEHOLDER: &str = "0";
 
-/// Offsets from the requested one on, which a consumer has to pass.
+/// The kind of batch that covers offsets without records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cover {
+    /// A commit marker of no producer, for current clients. The position of librdkafka passes only records and markers.
+    Marker,
+    /// A batch whose only record lies before the requested offset. Older clients drop that record, but would deliver a marker.
+    Bridge,
+    /// An empty batch, for a mirror. It has to see that records are missing, and compares its batches with the stored ones.
+    EmptyBatch,
+}
+
+/// Offsets that a consumer has to pass.
 pub(super) struct Gap {
     offsets: Range<Offset>,
     /// The epoch of the last of them.
@@ -46,22 +56,34 @@ impl Gap {
         batch.freeze()
     }
 
-    /// Returns a bridge in place of batches that begin before the gap. If they may have a requested record, returns them.
-    pub(super) fn bridge_after(&self, batches: Bytes) -> Bytes {
-        let mut later_batches = batches.clone();
-        let Ok(batch) = Batch::split_off(&mut later_batches) else { return batches };
-        if batch.header.next_offset() <= self.offsets.start {
-            return self.bridge(last_record(&batch));
-        }
+    /// Returns a marker at the last offset.
+    pub(super) fn marker(&self) -> Bytes {
+        let mut batch =
+            BatchBuilder::marker(-1, -1, Marker::Commit, -1, -1).expect("an uncompressed batch can be built");
+        stamp(&mut batch, Offset(self.offsets.end.0 - 1), self.epoch);
+        batch.freeze()
+    }
 
-        let has_all_records = batch.header.count > batch.header.last_offset_delta;
-        if has_all_records || !later_batches.is_empty() {
-            return batches;
+    /// Returns batches that end where the gap does. If the last one has lost its last record, it gives up the offsets after its
+    /// records, and a marker follows.
+    pub(super) fn marker_after(&self, batches: Bytes) -> Bytes {
+        let Some(last) = Batch::all(batches.clone()).ok().and_then(|mut all| all.pop()) else { return batches };
+        let Some(records_end) = records_end(&last).filter(|end| *end < self.offsets.end) else { return batches };
+
+        let last_position = batches.len() - last.bytes.len();
+        let mut changed = BytesMut::from(batches);
+        match i32::try_from(records_end.0 - last.header.base_offset) {
+            Ok(offsets @ 1..) => stamp_last_offset_delta(&mut changed[last_position..], offsets - 1),
+            _ => changed.truncate(last_position),
         }
-        match last_record(&batch) {
-            Some(record) if record.offset < self.offsets.start.0 => self.bridge(Some(record)),
-            _ => batches,
-        }
+        changed.extend_from_slice(&self.marker());
+        changed.freeze()
+    }
+
+    /// Returns a bridge that repeats the last record of a batch before the gap.
+    pub(super) fn bridge_after(&self, mut batch: Bytes) -> Bytes {
+        let record = Batch::split_off(&mut batch).ok().and_then(|batch| last_record(&batch));
+        self.bridge(record)
     }
 
     /// Returns a bridge. It repeats a record of the log if it can, because kafka-python 2.0 deserializes what it drops.
@@ -81,6 +103,21 @@ impl Gap {
     }
 }
 
+/// Returns the offset after the batch that contains `from`, if compaction has removed all its records from there on. Reads at
+/// most that batch, and blocks the thread meanwhile.
+pub(super) fn removed_until(reads: &Reads, partition: &Arc<dyn Partition>, from: Offset) -> Option<Offset> {
+    if !reads.has_removed_records(partition, from) {
+        return None;
+    }
+    let slice = reads.find_local(partition, from..Offset(from.0 + 1), 0, Isolation::ReadUncommitted)?;
+    if slice.length > INFLATED_HERE {
+        return None;
+    }
+
+    let batch = Batch::split_off(&mut reads.bytes(partition, &slice).ok()?).ok()?;
+    (records_end(&batch)? <= from).then_some(batch.header.next_offset())
+}
+
 /// Finds the last batch of these offsets on the disk, by a binary search.
 pub(super) fn last_batch(reads: &Reads, partition: &Arc<dyn Partition>, offsets: Range<Offset>) -> Option<Records> {
     let mut low = offsets.start.max(partition.reader().first_offset());
@@ -97,6 +134,14 @@ pub(super) fn last_batch(reads: &Reads, partition: &Arc<dyn Partition>, offsets:
         }
     }
     last
+}
+
+/// Returns the offset after the last record of a batch, or its base offset if it is empty.
+fn records_end(batch: &Batch) -> Option<Offset> {
+    if batch.header.count == 0 {
+        return Some(Offset(batch.header.base_offset));
+    }
+    last_record(batch).map(|record| Offset(record.offset + 1))
 }
 
 /// Returns `None` if the batch is empty or unreadable, or too large to decompress on this thread.

@@ -15,6 +15,7 @@ use futures_util::future::select;
 use highwater_core::controller::mirrors::Phase;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
+use highwater_features::mirror;
 use highwater_node::{Leader, Partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error::DecodeError;
@@ -35,7 +36,7 @@ use highwater_services::shell::Shell;
 use highwater_storage::reader::{Isolation, Slice};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::compacted_end::Gap;
+use self::compacted_end::{Cover, Gap};
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::limits::{FETCH_MEMORY_FACTOR, NEW_LEADER_WAIT, POLLING_PAUSE, WIDE_FETCH_TIME};
@@ -53,9 +54,8 @@ const BY_ID: i16 = 13;
 const NAMES_LEADERS: i16 = 16;
 /// First version in which a consumer names its rack, and may be sent to a follower.
 const KNOWS_RACKS: i16 = 11;
-/// First version whose clients accept an empty batch that comes alone. kafka-go uses version 10, and kafka-python 2.0
-/// version 4.
-const ACCEPTS_EMPTY_BATCH: i16 = 11;
+/// First version whose clients all skip markers. kafka-go uses version 10, and kafka-python 2.0 version 4.
+const SKIPS_MARKERS: i16 = 11;
 
 pub(crate) fn handle(context: &RequestContext, mut reader: Reader) -> Result<Answer, DecodeError> {
     let context = context.clone();
@@ -121,7 +121,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
             return context.encode(&body, Vec::new());
         }
     };
-    let mut options = FetchOptions::of(shell, &request, context.version, session_id != 0);
+    let mut options = FetchOptions::of(context, &request, session_id != 0);
     options.max_bytes = options.max_bytes.min(max_bytes);
     options.min_bytes = options.min_bytes.min(options.max_bytes);
     // No budget would count it during the wait.
@@ -184,13 +184,13 @@ async fn read_and_wait(
         }
         if !context.shell.reads.waiting.admit(context.party(""), partitions) {
             // After an empty response, the consumer asks again at once.
-            result.answer_at = (result.bytes == 0).then(|| deadline.min(started + POLLING_PAUSE));
+            result.answer_at = (result.requested_bytes() == 0).then(|| deadline.min(started + POLLING_PAUSE));
             return result;
         }
 
         // The memory for waiting fetches counts it from now on.
         context.count_response(0);
-        partitions.waiter.count_found(result.bytes);
+        partitions.waiter.count_found(result.requested_bytes());
         let arrived = partitions.waiter.arrived();
         match result.download {
             Some(download) => {
@@ -219,13 +219,21 @@ struct FetchOptions {
     is_follower: bool,
     /// The consumer's rack, if it may read from followers. Empty if it names none.
     rack: Option<String>,
-    /// Whether the client gets a bridge over offsets without records, in place of an empty batch.
-    needs_bridge: bool,
+    /// What leads the client past offsets without records.
+    cover: Cover,
     has_session: bool,
 }
 
 impl FetchOptions {
-    fn of(shell: &Shell, request: &FetchRequest, version: i16, has_session: bool) -> Self {
+    fn of(context: &RequestContext, request: &FetchRequest, has_session: bool) -> Self {
+        let shell = &context.shell;
+        let version = context.version;
+        let cover = match &context.client_id {
+            _ if version < SKIPS_MARKERS => Cover::Bridge,
+            Some(client_id) if client_id.starts_with(mirror::CLIENT_ID_PREFIX) => Cover::EmptyBatch,
+            _ => Cover::Marker,
+        };
+
         let size = |bytes: i32| usize::try_from(bytes).unwrap_or(0);
         let max_bytes = size(request.max_bytes).min(shell.config.fetch_max_bytes);
         Self {
@@ -236,7 +244,7 @@ impl FetchOptions {
             by_id: version >= BY_ID,
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
             rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
-            needs_bridge: version < ACCEPTS_EMPTY_BATCH,
+            cover,
             has_session,
         }
     }
@@ -247,13 +255,20 @@ impl FetchOptions {
     }
 }
 
+/// What becomes of the last batches of a log, if offsets without records may end it.
+enum Ending {
+    /// They are sent, and a marker after them.
+    Marker(Gap),
+    /// They lie before the requested offset, and only give their last record to a bridge.
+    Bridge(Gap),
+}
+
 /// The batches that were found in a partition.
 struct FoundRecords {
     records: Records,
     /// The offset up to which the consumer may read.
     below: Offset,
-    /// The offsets to bridge if all these records lie before the requested offset.
-    gap: Option<Gap>,
+    ending: Option<Ending>,
 }
 
 /// The bytes to send for a partition.
@@ -262,19 +277,22 @@ struct PartitionSlice {
     records: Records,
     /// The offset up to which the consumer may read.
     below: Offset,
-    /// The offsets to bridge if all these records lie before the requested offset.
-    gap: Option<Gap>,
+    ending: Option<Ending>,
 }
 
 impl PartitionSlice {
     /// Whether there are more records that did not fit.
     fn has_more(&self) -> bool {
-        self.records.offsets().end < self.below
+        !self.is_bridge() && self.records.offsets().end < self.below
+    }
+
+    fn is_bridge(&self) -> bool {
+        matches!(self.ending, Some(Ending::Bridge(_)))
     }
 
     /// Returns how much of the records the response copies into memory.
     fn copied_bytes(&self) -> usize {
-        if self.gap.is_some() { self.records.length() } else { self.records.copied_bytes() }
+        if self.ending.is_some() { self.records.length() } else { self.records.copied_bytes() }
     }
 }
 
@@ -292,6 +310,8 @@ struct FetchResult {
     /// Those that do not rest now.
     partitions: Vec<PartitionResult>,
     bytes: usize,
+    /// The part of `bytes` that is read only for bridges.
+    bridge_bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
     /// Partitions that were read to their end, but have acknowledged later records.
@@ -356,13 +376,22 @@ impl FetchResult {
             return partitions.rest(slot, &data);
         }
 
-        let slice = found.map(|FoundRecords { records, below, gap }| PartitionSlice { partition, records, below, gap });
+        let slice =
+            found.map(|FoundRecords { records, below, ending }| PartitionSlice { partition, records, below, ending });
         if let Some(slice) = &slice {
             self.bytes += slice.records.length();
             self.is_urgent |= slice.has_more();
+            if slice.is_bridge() {
+                self.bridge_bytes += slice.records.length();
+            }
         }
         partitions.keep_due(slot);
         self.partitions.push(PartitionResult { slot, data, slice });
+    }
+
+    /// The bytes of the batches that the consumer has asked for. Only those end the wait of a fetch.
+    fn requested_bytes(&self) -> usize {
+        self.bytes - self.bridge_bytes
     }
 
     fn slices(&self) -> impl Iterator<Item = &PartitionSlice> {
@@ -370,7 +399,7 @@ impl FetchResult {
     }
 
     fn count_traffic(&self, shell: &Shell) {
-        for PartitionSlice { partition, records, .. } in self.slices() {
+        for PartitionSlice { partition, records, .. } in self.slices().filter(|slice| !slice.is_bridge()) {
             let bytes = records.length() as u64;
             let offsets = records.offsets();
             let records = offsets.end.0.abs_diff(offsets.start.0);
@@ -381,7 +410,7 @@ impl FetchResult {
 
     /// Returns how long the fetch may take. If it has no records at all, it waits a little for the bucket in any case.
     fn max_wait(&self, shell: &Shell, options: &FetchOptions) -> Duration {
-        if self.download.is_none() || self.bytes > 0 {
+        if self.download.is_none() || self.requested_bytes() > 0 {
             return options.max_wait;
         }
         options.max_wait.max(Duration::from_millis(shell.reads.remote.config().fetch_wait_ms))
@@ -389,7 +418,7 @@ impl FetchResult {
 
     /// Whether the response can be sent without waiting for more records.
     fn is_sufficient(&self, options: &FetchOptions) -> bool {
-        self.is_urgent || self.bytes >= options.min_bytes
+        self.is_urgent || self.requested_bytes() >= options.min_bytes
     }
 
     /// Adds the current leader of partitions that are led elsewhere, or here in a newer epoch than the consumer knows.
@@ -438,15 +467,19 @@ impl FetchResult {
         let mut partitions = Vec::with_capacity(self.partitions.len());
         let mut slices = Vec::new();
         for PartitionResult { slot, mut data, slice } in self.partitions {
-            if let Some(PartitionSlice { partition, records, below, gap }) = slice {
+            if let Some(PartitionSlice { partition, records, below, ending }) = slice {
                 let party = context.party(&partition.key().topic);
                 if let Records::Local(slice) = &records {
                     reads.read_ahead(party, partition.as_ref(), slice, below, self.bytes);
                 }
-                let payload = match gap {
-                    Some(gap) => {
+                let payload = match ending {
+                    Some(Ending::Marker(gap)) => {
                         let batches = reads.bytes_later(party, &partition, records).await;
-                        batches.map(|batches| Payload::Bytes(gap.bridge_after(batches)))
+                        batches.map(|batches| Payload::Bytes(gap.marker_after(batches)))
+                    }
+                    Some(Ending::Bridge(gap)) => {
+                        let batch = reads.bytes_later(party, &partition, records).await;
+                        batch.map(|batch| Payload::Bytes(gap.bridge_after(batch)))
                     }
                     None => reads.payload(party, &partition, records, &mut slices).await,
                 };
@@ -499,7 +532,7 @@ fn read_partition(
 ) -> (PartitionData, Option<FoundRecords>) {
     let mut data = empty_data(request.partition, options.isolation);
     let bytes_left = options.max_bytes.saturating_sub(result.bytes);
-    let is_first = result.bytes == 0;
+    let is_first = result.requested_bytes() == 0;
     match find_records(rights, partition, request, options, bytes_left, is_first, &mut data) {
         Ok(found) => {
             result.is_urgent |= is_urgent(&data);
@@ -589,13 +622,22 @@ fn find_records(
     let party = rights.context.party(&partition.key().topic);
     let find_from = |offset| shell.reads.find(party, partition, offset..below, max_bytes, is_first, options.isolation);
     let mut records = find_from(from)?;
+    // Some clients continue only after the last record that they got, and would ask for such a batch again and again.
+    if options.cover != Cover::EmptyBatch
+        && records.as_ref().is_some_and(|records| records.offsets().start < from)
+        && let Some(batch_end) = compacted_end::removed_until(&shell.reads, partition, from)
+    {
+        records = find_from(batch_end)?;
+    }
     // A mirror or a restore may have stored an empty batch. Some clients do not get past one that comes alone.
     while let Some(empty) = records.take_if(|records| records.length() == HEADER_BYTES) {
         records = find_from(empty.offsets().end)?;
     }
     let records = match records {
         Some(records) => records,
-        None if is_first => return Ok(find_end(shell, partition, view.log_start, from..below, options, data)),
+        None if is_first => {
+            return Ok(find_end(shell, partition, view.log_start, from..below, options, bytes_left, data));
+        }
         // Behind other records, the next batch is usually just too large.
         None => return Ok(None),
     };
@@ -603,35 +645,46 @@ fn find_records(
     if options.isolation == Isolation::ReadCommitted {
         data.aborted_transactions = Some(read::aborted_transactions(records.aborted()));
     }
-    let mut gap = None;
-    if options.needs_bridge && is_first && records.offsets().start < from {
-        gap = Gap::of(partition, from..records.offsets().end);
+    // After the last batch, the consumer fetches at the end. So a marker for the offsets of that batch has to come with it.
+    let last_offset = Offset(below.0 - 1);
+    let mut ending = None;
+    if options.cover == Cover::Marker
+        && records.offsets().end == below
+        && Arc::clone(partition).topic_config().compacts()
+        && shell.reads.has_removed_records(partition, last_offset)
+    {
+        ending = Gap::of(partition, last_offset..below).map(Ending::Marker);
     }
-    Ok(Some(FoundRecords { records, below, gap }))
+    Ok(Some(FoundRecords { records, below, ending }))
 }
 
 /// Leads a consumer past the last readable offsets, which have no records. Returns the batch to make a bridge from, or
-/// puts the whole answer into `data`. The latter does not end the wait of the fetch, so a client that cannot skip it
-/// does not spin.
+/// puts the whole answer into `data`. Neither ends the wait of the fetch, so a client that does not pass them does not spin.
 fn find_end(
     shell: &Shell,
     partition: &Arc<dyn Partition>,
     log_start: Offset,
     offsets: Range<Offset>,
     options: &FetchOptions,
+    bytes_left: usize,
     data: &mut PartitionData,
 ) -> Option<FoundRecords> {
     let gap = Gap::of(partition, offsets.clone())?;
-    if !options.needs_bridge {
-        data.records = Some(Payload::Bytes(gap.empty_batch()));
-        return None;
-    }
-
-    let Some(records) = compacted_end::last_batch(&shell.reads, partition, log_start..offsets.start) else {
-        data.records = Some(Payload::Bytes(gap.bridge(None)));
-        return None;
+    let batch = match options.cover {
+        Cover::Marker => gap.marker(),
+        Cover::EmptyBatch => gap.empty_batch(),
+        // Only kafka-python 2.0 needs a real record, and it has no such isolation. rskafka has, and gets a bridge in each fetch.
+        Cover::Bridge if options.isolation == Isolation::ReadCommitted => gap.bridge(None),
+        Cover::Bridge => match compacted_end::last_batch(&shell.reads, partition, log_start..offsets.start) {
+            Some(records) => {
+                let fits = records.length() <= bytes_left || bytes_left == options.max_bytes;
+                return fits.then_some(FoundRecords { records, below: offsets.end, ending: Some(Ending::Bridge(gap)) });
+            }
+            None => gap.bridge(None),
+        },
     };
-    Some(FoundRecords { records, below: offsets.end, gap: Some(gap) })
+    data.records = Some(Payload::Bytes(batch));
+    None
 }
 
 /// Finds the topic of a requested partition.
