@@ -8,6 +8,8 @@ import sys
 INTEROP = pathlib.Path(__file__).resolve().parent.parent
 ROOT = INTEROP.parent.parent
 INSTALLED = ROOT / "target" / "interop"
+# A short-lived client is quicker without the second compiler.
+JAVA_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"]
 
 
 class Client:
@@ -38,10 +40,8 @@ def python(client, variant="classic", **lacks):
 
 
 def java(version, variant="classic"):
-    # A short-lived client is quicker without the second compiler.
     libs = INSTALLED / f"java-{version}"
-    flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"]
-    return Client("java", *flags, "-cp", f"{libs}/*:{libs}", "Member", variant, protocol=protocol(variant))
+    return Client("java", *JAVA_FLAGS, "-cp", f"{libs}/*:{libs}", "Member", variant, protocol=protocol(variant))
 
 
 def go(client, variant="classic", **lacks):

@@ -109,6 +109,11 @@ SUBJECTS = [
         ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
         ["tests/interop/groups/run", "tests/interop/groups/run --nodes 3 --once"],
     ),
+    Subject(
+        "scenarios",
+        ["tests/interop/scenarios/run --events 'delete|recreate|compact' --clients 'java|librdkafka|rskafka'"],
+        ["tests/interop/scenarios/run"],
+    ),
     Subject("share", ["tests/interop/share/run --short"], ["tests/interop/share/run"]),
     Subject(
         "transactions",

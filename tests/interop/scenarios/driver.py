@@ -1,0 +1,199 @@
+"""Crosses running clients with what an operator does to their topics, and compares each outcome with Apache Kafka's.
+
+A cell is one event, one client and one mode. It may have these faults:
+    stalls     records of the topic that was left alone do not arrive
+    misses     records of the changed topic do not arrive
+    overlooks  records of a new partition do not arrive
+    repeats    a record arrives twice
+    trails     the position does not reach the end offset
+    spins      the reader keeps the brokers busy, although there is nothing to read
+
+kafka.txt lists the faults that clients have with Kafka, and --kafka adds to it. Any other fault fails the test.
+"""
+
+import argparse
+import concurrent.futures
+import contextlib
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path += [str(HERE.parent), str(HERE.parent / "groups"), str(HERE.parent / "python")]
+
+import waiting  # noqa: E402
+from events import PARTITIONS, ROUNDS, Event  # noqa: E402
+from group import FIRST_JOIN_DEADLINE, Failed  # noqa: E402
+from readers import CLIENTS, OUR_BUILD, Partition, Reader, Watcher  # noqa: E402
+from relay import Relay  # noqa: E402
+from servers import Highwater, Kafka, Servers  # noqa: E402
+
+KAFKA_FAULTS = HERE / "kafka.txt"
+# Longer than the 45 s after which most clients replace a lost member of their group.
+DEADLINE_S = 60
+# Most clients commit every 5 s. What they have not committed may come again for good reason.
+COMMIT_INTERVAL_S = 5.5
+# A reader spins if it exceeds one of these rates in each of some periods. A client that retries after 100 ms stays below them.
+REQUESTS_PER_S, BYTES_PER_S = 40, 20_000
+PERIOD_S, PERIODS = 3, 4
+
+# The faults of each cell, each with its details.
+Faults = dict[str, dict[str, str]]
+
+
+class Scenario:
+    """One event with its readers."""
+
+    def __init__(self, event: Event, known: dict[str, set[str]]) -> None:
+        self.event, self.known = event, known
+        self.faults: Faults = {reader.name: {} for reader in event.readers}
+
+    def run(self) -> Faults:
+        event = self.event
+        if not waiting.until(lambda: not any(map(self.missing_records, event.readers)), FIRST_JOIN_DEADLINE, lambda: None):
+            late = {reader.name: reader.last_error for reader in event.readers if self.missing_records(reader)}
+            raise Failed(f"readers lack the first records: {late}")
+        time.sleep(COMMIT_INTERVAL_S)
+        self.wait_for_readers(self.wrong_positions)
+
+        got_before = {reader.name: dict(reader.got) for reader in event.readers}
+        event.begin()
+        self.count_traffic("during the event")
+        event.finish()
+        event.write_to_all()
+        self.wait_for_readers(lambda reader: self.missing_records(reader) or self.wrong_positions(reader))
+        self.count_traffic("after the event")
+
+        for reader in event.readers:
+            self.check_repeats(reader, got_before[reader.name])
+        return self.faults
+
+    def check_repeats(self, reader: Reader, got_before: dict[tuple[Partition, str], int]) -> None:
+        got = dict(reader.got)
+        allowed = dict.fromkeys(got, 1)
+        if self.event.may_hit_coordinator and reader.mode != "assigned":
+            # Only what it got before the event is certainly committed.
+            allowed = got_before
+        if repeated := [value for (partition, value), count in allowed.items() if got[partition, value] > count]:
+            self.faults[reader.name]["repeats"] = f"{' '.join(repeated)}; last error: {reader.last_error or 'none'}"
+
+    def missing_records(self, reader: Reader) -> dict[str, str]:
+        faults = {}
+        for (topic, number), values in self.event.required.items():
+            if missing := [value for value in sorted(values) if not reader.got[(topic, number), value]]:
+                fault = "stalls" if topic == self.event.other else "misses" if number < PARTITIONS else "overlooks"
+                faults[fault] = f"{' '.join(missing)} of partition {number}; last error: {reader.last_error or 'none'}"
+        return faults
+
+    def wrong_positions(self, reader: Reader) -> dict[str, str]:
+        for partition, end in self.event.ends.items():
+            if reader.tells_position and reader.positions.get(partition) != end:
+                return {"trails": f"at {reader.positions.get(partition)} of {end} in {partition}"}
+        return {}
+
+    def wait_for_readers(self, faults_of: Callable[[Reader], dict[str, str]]) -> None:
+        """Waits until the readers have no faults but those that they have with Kafka. Notes all that remain."""
+
+        def are_as_with_kafka() -> bool:
+            return all(faults_of(reader).keys() <= self.known.get(reader.name, set()) for reader in self.event.readers)
+
+        waiting.until(are_as_with_kafka, DEADLINE_S, lambda: None)
+        for reader in self.event.readers:
+            self.faults[reader.name].update(faults_of(reader))
+
+    def count_traffic(self, when: str) -> None:
+        relay = self.event.relay
+        busy = {reader.name: "" for reader in self.event.readers}
+        for _ in range(PERIODS):
+            before = {name: (relay.requests[name], relay.response_bytes[name]) for name in busy}
+            time.sleep(PERIOD_S)
+            for name, (requests_before, bytes_before) in before.items():
+                requests = (relay.requests[name] - requests_before) / PERIOD_S
+                response_bytes = (relay.response_bytes[name] - bytes_before) / PERIOD_S
+                busy[name] = f"{requests:.0f} requests and {response_bytes:.0f} bytes a second {when}"
+                if requests <= REQUESTS_PER_S and response_bytes <= BYTES_PER_S:
+                    del busy[name]
+            if not busy:
+                return
+
+        for name, rates in busy.items():
+            self.faults[name]["spins"] = rates
+
+
+def run_round(events: list[Event], clients: list[str], known: dict[str, set[str]], folder: pathlib.Path) -> Faults:
+    with concurrent.futures.ThreadPoolExecutor(len(events)) as pool, contextlib.ExitStack() as running:
+        list(pool.map(lambda event: event.prepare(), events))
+        for client in clients:
+            readers = []
+            for event in events:
+                readers_of_event = [Reader(event.name, client, mode, [event.changed, event.other]) for mode in CLIENTS[client].modes]
+                event.readers += readers_of_event
+                readers += readers_of_event
+            running.callback(Watcher(client, events[0].servers.address, readers, folder / f"{client}.log").kill)
+
+        results = pool.map(lambda event: Scenario(event, known).run(), events)
+        return {cell: faults for result in results for cell, faults in result.items()}
+
+
+def read_kafka_faults() -> dict[str, set[str]]:
+    lines = [line.split() for line in KAFKA_FAULTS.read_text().splitlines() if not line.startswith("#")]
+    return {cell: set(faults) for cell, *faults in lines}
+
+
+def add_kafka_faults(found: Faults) -> None:
+    """Keeps the faults of earlier runs, because some depend on chance."""
+    known = read_kafka_faults()
+    for cell, faults in found.items():
+        known.setdefault(cell, set()).update(faults)
+    comments = [line for line in KAFKA_FAULTS.read_text().splitlines() if line.startswith("#")]
+    lines = [" ".join([cell, *sorted(faults)]) for cell, faults in sorted(known.items()) if faults]
+    KAFKA_FAULTS.write_text("\n".join([*comments, *lines, ""]))
+
+
+def report(found: Faults, known: dict[str, set[str]]) -> int:
+    """Prints all faults, and returns the number of cells with one that is not known."""
+    for cell, faults in found.items():
+        for fault, details in faults.items():
+            verdict = "as with Kafka" if fault in known.get(cell, set()) else "FAILED"
+            print(f"{cell}: {verdict}: {fault}: {details}", flush=True)
+    return sum(not faults.keys() <= known.get(cell, set()) for cell, faults in found.items())
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--binary", required=True)
+    parser.add_argument("--kafka", action="store_true", help="run on Apache Kafka, and add its faults to kafka.txt")
+    parser.add_argument("--events", default="", metavar="PATTERN", help="run only events whose name matches")
+    parser.add_argument("--clients", default="", metavar="PATTERN", help="run only clients whose name matches")
+    given = parser.parse_args()
+    clients = [client for client in CLIENTS if re.search(given.clients, client)]
+    if "highwater" in clients and not (OUR_BUILD / "watcher").exists():
+        subprocess.check_call([HERE / "../../scripts/shared-build", "build"])
+
+    known = {} if given.kafka else read_kafka_faults()
+    cells = failed = 0
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as running:
+        relay = Relay()
+        servers: Servers = Kafka(relay) if given.kafka else Highwater(given.binary, folder, relay)
+        running.callback(servers.end)
+        servers.start()
+
+        for kinds in ROUNDS:
+            events = [kind(name, servers, relay, given.binary) for name, kind in kinds.items() if re.search(given.events, name)]
+            if not events:
+                continue
+            found = run_round(events, clients, known, pathlib.Path(folder))
+            if given.kafka:
+                add_kafka_faults(found)
+            cells += len(found)
+            failed += report(found, read_kafka_faults())
+
+    print(f"{cells} cells, {failed} worse than with Kafka")
+    return 1 if failed or not cells else 0
+
+
+sys.exit(main())
