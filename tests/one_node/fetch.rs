@@ -318,6 +318,24 @@ fn a_session_does_not_change_between_names_and_ids() {
     }
 }
 
+/// The error for a deleted topic ended the wait for the other topics. So Java and franz-go fetched without a pause.
+#[test]
+fn an_unknown_topic_ends_the_wait_only_if_there_is_no_other() {
+    const WAIT_MS: u16 = 300;
+    let mut fixture = start(1);
+    let mut waiting = FetchRequest { min_bytes: 1, max_wait_ms: WAIT_MS.into(), ..request(vec![from(0, 0)]) };
+    waiting.topics.push(FetchTopic { topic: "deleted".to_owned(), ..waiting.topics[0].clone() });
+
+    let started = Instant::now();
+    let codes: Vec<ErrorCode> = found(fixture.fetch(&waiting)).iter().map(code).collect();
+    assert!(started.elapsed() >= Duration::from_millis(WAIT_MS.into()));
+    assert_eq!(codes, [ErrorCode::None, ErrorCode::UnknownTopicOrPartition]);
+
+    waiting.topics.remove(0);
+    waiting.max_wait_ms = ENDLESS_WAIT_MS;
+    assert_eq!(code(&only(fixture.fetch(&waiting))), ErrorCode::UnknownTopicOrPartition);
+}
+
 #[test]
 fn records_are_the_same_after_a_restart() {
     let mut fixture = start(1);

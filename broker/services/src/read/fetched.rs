@@ -116,6 +116,11 @@ impl FetchedPartitions {
         self.by_topic.is_empty()
     }
 
+    /// The number of partitions.
+    pub fn count(&self) -> usize {
+        self.slots.len() - self.free_slots.len()
+    }
+
     /// The memory that this takes.
     pub(super) fn bytes(&self) -> usize {
         self.slots.capacity() * PARTITION_BYTES + self.topic_bytes

@@ -314,6 +314,9 @@ struct FetchResult {
     bridge_bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
+    /// How many partitions are unknown or forbidden. As in Kafka, the fetch still waits for the others: Java and franz-go ask again
+    /// at once, for as long as a deleted topic is assigned to them.
+    rejected_partitions: usize,
     /// Partitions that were read to their end, but have acknowledged later records.
     unflushed: Vec<Arc<dyn Partition>>,
     out_of_range: Vec<Arc<dyn Partition>>,
@@ -344,6 +347,7 @@ impl FetchResult {
                 result.read_slot(&rights, topic, partitions, slot, options);
             }
         }
+        result.is_urgent |= result.rejected_partitions == partitions.count();
         result
     }
 
@@ -360,7 +364,11 @@ impl FetchResult {
             match topic.and_then(|topic| partitions.replica(slot).map_or_else(|| topic.partition(index), Ok)) {
                 Ok(partition) => partition,
                 Err(code) => {
-                    self.is_urgent = true;
+                    if code == ErrorCode::NotLeaderOrFollower {
+                        self.is_urgent = true;
+                    } else {
+                        self.rejected_partitions += 1;
+                    }
                     partitions.keep_due(slot);
                     let data = PartitionData { aborted_transactions: Some(Vec::new()), ..error_data(index, code) };
                     return self.partitions.push(PartitionResult { slot, data, slice: None });
