@@ -41,7 +41,7 @@ class Reader:
 
 
 def confluent(reader: Reader) -> None:
-    from confluent_kafka import Consumer, TopicPartition
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
     modes: dict[str, dict[str, str | bool]] = {
         # This client needs a group id in any case.
@@ -52,7 +52,7 @@ def confluent(reader: Reader) -> None:
     settings = {"bootstrap.servers": reader.bootstrap, "client.id": reader.name, "group.id": reader.name, "auto.offset.reset": "earliest"}
     consumer = Consumer({**settings, **modes[reader.mode], "log_level": 0})
     if reader.mode == "assigned":
-        consumer.assign([TopicPartition(topic, partition) for topic, partition in reader.partitions])
+        consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for topic, partition in reader.partitions])
     else:
         consumer.subscribe(reader.topics)
 

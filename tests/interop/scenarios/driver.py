@@ -4,7 +4,7 @@ A cell is one event, one client and one mode. It may have these faults:
     stalls     records of the topic that was left alone do not arrive
     misses     records of the changed topic do not arrive
     overlooks  records of a new partition do not arrive
-    repeats    a record arrives twice
+    repeats    a record arrives twice, in a group although it was committed
     trails     the position does not reach the end offset
     spins      the reader keeps the brokers busy, although there is nothing to read
 
@@ -75,8 +75,8 @@ class Scenario:
     def check_repeats(self, reader: Reader, got_before: dict[tuple[Partition, str], int]) -> None:
         got = dict(reader.got)
         allowed = dict.fromkeys(got, 1)
-        if self.event.may_hit_coordinator and reader.mode != "assigned":
-            # Only what it got before the event is certainly committed.
+        if reader.mode != "assigned":
+            # It may join its group again at any moment, and only what it got before the event is certainly committed.
             allowed = got_before
         if repeated := [value for (partition, value), count in allowed.items() if got[partition, value] > count]:
             self.faults[reader.name]["repeats"] = f"{' '.join(repeated)}; last error: {reader.last_error or 'none'}"

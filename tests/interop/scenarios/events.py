@@ -39,8 +39,6 @@ class Event:
     # The first node leads all partitions, so that both topics are in one fetch.
     replicas = [1, 2, 3]
     settings: dict[str, str] = {}
-    # Whether commits may fail, by the chance of where a group lives. Then their records may come again.
-    may_hit_coordinator = False
 
     def __init__(self, name: str, servers: Servers, relay: Relay, binary: str) -> None:
         self.name, self.servers, self.relay, self.binary = name, servers, relay, binary
@@ -207,8 +205,6 @@ class Revoke(Event):
 class Restart(Event):
     """The leader of all partitions stops in order, and starts again."""
 
-    may_hit_coordinator = True
-
     def begin(self) -> None:
         self.servers.stop_node(1)
         self.write_to_all()
@@ -220,8 +216,6 @@ class Restart(Event):
 
 class Lag(Event):
     """A follower is paused while records are written."""
-
-    may_hit_coordinator = True
 
     def begin(self) -> None:
         os.kill(self.servers.process_id(3), signal.SIGSTOP)
