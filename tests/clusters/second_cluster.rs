@@ -71,9 +71,13 @@ fn the_first_node_rejoins_on_a_new_disk() {
     assert_eq!(topics(&cluster, 0).expect("it serves"), ["orders"]);
     cluster.wait_until_healthy(WITHIN);
 
+    cluster.set_list(0, &[0, 1]);
+    cluster.restart(0);
+    wait_for_health(&cluster, 1, "node 1 lists only one other node of its cluster");
+
     cluster.set_list(0, &[0, 1, 2]);
     cluster.restart(0);
-    assert!(!cluster.operate(&["cluster", "health", "--wait", "60"]).contains("lists no other node"));
+    assert!(!cluster.operate(&["cluster", "health", "--wait", "60"]).contains("of its cluster, so with a new disk"));
     cluster.finish(EXPECTED);
 }
 

@@ -102,26 +102,35 @@ fn other_cluster(shell: &Shell) -> Option<String> {
     if let Some(reason) = shell.node.why_second_cluster() {
         return Some(format!("serves no clients, {reason}"));
     }
-    let (node_id, cluster_id) = shell.node.foreign_nodes().pop_first()?;
+
+    // A node that has been repaired and has joined this cluster is still remembered for some seconds.
+    let mut foreign_nodes = shell.node.foreign_nodes().into_iter();
+    let (node_id, cluster_id) = foreign_nodes.find(|(node_id, _)| !shell.node.is_alive(*node_id))?;
     Some(format!(
-        "is in contact with node {node_id} of another cluster, {cluster_id}: stop the nodes of the cluster that you do not need. To let \
-         one join, move the files in its data directory aside, and start it with a node of the other cluster in --nodes"
+        "is in contact with node {node_id} of another cluster, {cluster_id}: first find out which cluster has your data, and delete no \
+         files. If this one was formed on new disks, stop its nodes, and run `highwater recover-cluster` on node {node_id}. Otherwise \
+         stop node {node_id}, move the files in its data directory aside, and start it with a node of this cluster in --nodes"
     ))
 }
 
 /// Warns of a list that would not lead the node back to its cluster.
 fn lonely_list(shell: &Shell) -> Option<String> {
     let image = shell.image();
-    let is_other_member = |node_id: i32| node_id != shell.config.node_id && image.brokers.contains_key(&node_id);
-    if image.brokers.len() < 2 || shell.config.nodes.iter().any(|node| is_other_member(node.node_id)) {
-        return None;
-    }
+    let own_id = shell.config.node_id;
+    let listed = shell.config.nodes.iter().map(|node| node.node_id);
+    let others: Vec<i32> = listed.filter(|node_id| *node_id != own_id && image.brokers.contains_key(node_id)).collect();
+    let lack = match others[..] {
+        [] if image.brokers.len() > 1 => "no other node",
+        // The lowest listed node forms a cluster once the other one is empty, too.
+        [other] if image.brokers.len() > 2 && own_id < other => "only one other node",
+        _ => return None,
+    };
 
     let addresses = shell.node.node_addresses();
     let members = addresses.iter().filter(|(node_id, _)| image.brokers.contains_key(node_id));
     let list: Vec<String> = members.map(|(node_id, address)| format!("{node_id}={address}")).collect();
     Some(format!(
-        "lists no other node of its cluster, so with a new disk it may form a second cluster or not find this one: restart it with \
+        "lists {lack} of its cluster, so with a new disk it may form a second cluster or not find this one: restart it with \
          `--nodes {}`",
         list.join(",")
     ))
