@@ -197,6 +197,18 @@ fn connections_are_rejected_only_when_memory_is_short() {
     assert!(health(&node).contains("so it rejects new connections and partitions"));
 }
 
+/// Health said nothing while another process took nine tenths of the container.
+#[test]
+#[ignore = "needs root"]
+fn health_warns_if_others_fill_the_container() {
+    let node = start();
+    let stat = format!("/proc/{}/root/sys/fs/cgroup/memory.stat", node.process.pid());
+    for file in [stat.replace("memory.stat", "memory/memory.stat"), stat] {
+        std::fs::write(file, format!("anon {}\n", LIMIT_BYTES / 16 * 13)).expect("writes");
+    }
+    wait::until("health warns", WITHIN, || health(&node).contains("other processes or files in memory use"));
+}
+
 /// Applications on the same host had taken all connections, and no command could say so or raise the limit.
 #[test]
 fn the_command_line_and_the_console_work_at_the_limit_of_connections() {

@@ -1,6 +1,6 @@
 //! The warnings about what all clients of a node share. Each begins before anybody is rejected.
 
-use highwater_core::memory::{MemoryRoom, StateKind};
+use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_services::base::{memory, sockets};
 use highwater_services::shell::Shell;
@@ -37,8 +37,9 @@ fn is_near(used: usize, limit: usize) -> bool {
 
 fn short_memory() -> Option<String> {
     let own = memory::current();
+    let container = memory::of_container();
     let consequence = if own.is_full() {
-        "it rejects new connections and partitions"
+        "it rejects new connections and partitions, except for a few"
     } else if own.free_for_state() == 0 {
         "it rejects new partitions, and will soon reject new connections"
     } else if own.is_short() {
@@ -46,10 +47,9 @@ fn short_memory() -> Option<String> {
     } else if memory::with_reservations().is_short() {
         "large requests will soon wait for those that are still arriving"
     } else {
-        return None;
+        return shared_container(own, container);
     };
 
-    let container = memory::of_container();
     let sockets = sockets::totals();
     Some(format!(
         "uses {} MiB of its {} MiB of memory, with {} MiB in the buffers of {} connections, so {consequence}: give it more \
@@ -59,6 +59,18 @@ fn short_memory() -> Option<String> {
         sockets.queued_bytes >> 20,
         sockets.count,
     ))
+}
+
+/// Warns if the node needs little itself, but others fill its container.
+fn shared_container(own: MemoryUse, container: MemoryUse) -> Option<String> {
+    container.is_full().then(|| {
+        format!(
+            "may be killed, because other processes or files in memory use {} MiB of its container's {} MiB of memory: give the \
+             container more memory, or move them elsewhere",
+            container.used_bytes.saturating_sub(own.used_bytes) >> 20,
+            container.limit_bytes >> 20
+        )
+    })
 }
 
 fn exceeded_request() -> Option<String> {
