@@ -172,8 +172,8 @@ impl Tls {
         let connector = TlsConnector::from(Arc::new(self.config()?));
         connector.connect(name, stream).await.map_err(|error| match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                "it closed the connection during the TLS handshake: if the port has no TLS, connect without. Otherwise the broker has \
-                 probably reached its limit of connections or memory: run `highwater cluster health` on its host"
+                "it closed the connection during the TLS handshake: if the port has no TLS, connect without. Otherwise the broker \
+                 rejects new connections: run `highwater cluster health` on its host to see why"
                     .to_owned()
             }
             _ => explain(error).to_string(),

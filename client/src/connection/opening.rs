@@ -185,8 +185,8 @@ impl<'a> OpeningConnection<'a> {
         if !self.settings.tls.is_enabled() && tls::is_spoken(address).await {
             return SPEAKS_TLS.to_owned();
         }
-        "closed before the first response: is this the port for Kafka's clients, usually 9092? If it is, the broker has probably \
-         reached its limit of connections or memory: run `highwater cluster health` on its host"
+        "closed before the first response: is this the port for Kafka's clients, usually 9092? If it is, the broker rejects new \
+         connections, as at its limit of connections or memory: run `highwater cluster health` on its host to see why"
             .to_owned()
     }
 
