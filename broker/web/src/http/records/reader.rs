@@ -29,7 +29,6 @@ use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
-use uuid::Uuid;
 
 use super::find_topic;
 use crate::http::caller::{CLIENT_ID, Caller};
@@ -46,7 +45,6 @@ const LIST_OFFSETS: i16 = 8;
 /// Special timestamps in ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
-const EARLIEST_LOCAL: i64 = -4;
 
 /// A partition that the caller may read.
 #[derive(Clone)]
@@ -293,18 +291,11 @@ impl RecordReader {
                 answers.insert((topic.topic.clone(), answer.partition_index), answer);
             }
         }
-        let has_records = answers.values().any(|data| !records(data).is_empty());
-        let local_starts =
-            if has_records { BTreeMap::new() } else { self.local_starts(leader, fetch_offsets, &answers).await };
 
         let mut chunks = Vec::with_capacity(fetch_offsets.len());
         for (partition, from) in fetch_offsets {
-            let local_start = local_starts.get(&(partition.topic.id, partition.index));
-            let is_in_bucket = local_start.is_some_and(|start| from < start);
-            // Others may have filled the response, or the block has not arrived yet.
-            let may_lack_records = has_records || is_in_bucket;
             chunks.push(match answers.remove(&(partition.topic.name.clone(), partition.index)) {
-                Some(data) => self.chunk(partition, *from, data, may_lack_records),
+                Some(data) => self.chunk(partition, *from, data),
                 None => Err(partition.error(ErrorCode::UnknownServerError)),
             });
         }
@@ -333,49 +324,17 @@ impl RecordReader {
         }
     }
 
-    /// Converts the answer for one partition. An empty one covers all offsets to the end, unless it `may_lack_records`.
-    fn chunk(
-        &self,
-        partition: &TopicPartition,
-        from: i64,
-        data: PartitionData,
-        may_lack_records: bool,
-    ) -> Result<Chunk, HttpError> {
+    /// Converts the answer for one partition. An empty one covers no offsets: others may have filled the response, the bucket may be
+    /// slow, or the leader short of memory. A leader sends a batch for offsets whose records compaction has removed.
+    fn chunk(&self, partition: &TopicPartition, from: i64, data: PartitionData) -> Result<Chunk, HttpError> {
         partition.check(data.error_code)?;
         let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
-        if records(&data).is_empty() && may_lack_records {
+        if records(&data).is_empty() {
             return Ok(Chunk { batches: Vec::new(), offsets: from..from, bytes: 0, end });
         }
 
         let batches = Batch::all(records(&data)).map_err(|_| partition.error(ErrorCode::CorruptMessage))?;
         Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), from, end))
-    }
-
-    /// Returns the first offset on the leader's disk for the partitions that have answered without the records they have. That
-    /// tells a slow bucket from a hole that compaction has left.
-    async fn local_starts(
-        &self,
-        leader: i32,
-        fetch_offsets: &[(TopicPartition, i64)],
-        answers: &BTreeMap<(String, i32), PartitionData>,
-    ) -> BTreeMap<(Uuid, i32), i64> {
-        let mut behind = Vec::new();
-        for (partition, from) in fetch_offsets {
-            let answer = answers.get(&(partition.topic.name.clone(), partition.index));
-            if answer.is_some_and(|data| *from < data.last_stable_offset) {
-                behind.push(partition.clone());
-            }
-        }
-        if behind.is_empty() || !self.caller.shell.image().has_tiering() {
-            return BTreeMap::new();
-        }
-
-        let offsets = self.list_offsets(leader, &behind, EARLIEST_LOCAL).await;
-        let mut starts = BTreeMap::new();
-        for (partition, start) in behind.iter().zip(offsets) {
-            starts.insert((partition.topic.id, partition.index), start.unwrap_or(i64::MAX));
-        }
-        starts
     }
 
     /// Fetches from one partition. Tries again for some time while its leader is missing, or waits for the bucket.
@@ -393,11 +352,12 @@ impl RecordReader {
                 Err(error) => Err(error),
             };
 
-            let waits_for_bucket = fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end);
-            if waits_for_bucket {
+            let lacks_records = fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end);
+            if lacks_records {
                 if Instant::now() >= bucket_deadline {
-                    let message =
-                        format!("{partition}: offset {from} is in the bucket, and has not arrived yet: try again");
+                    let message = format!(
+                        "{partition}: offset {from} has not arrived from the bucket yet, or its leader is short of memory: try again"
+                    );
                     return Err(HttpError::new(ErrorCode::KafkaStorageError, message));
                 }
             } else if !is_retriable(&fetched) || Instant::now() >= deadline {
