@@ -89,9 +89,16 @@ pub(crate) struct FrameAt<'a> {
     pub(crate) total: usize,
     pub(crate) frame: Frame<'a>,
     pub(crate) next: Cursor,
+    /// The buffer of a frame that was too large to share one with its neighbours.
+    own_buffer: Option<&'a Bytes>,
 }
 
 impl FrameAt<'_> {
+    /// Returns the bytes that the walk has shown of this frame. A large frame is not copied.
+    pub(crate) fn owned(&self, shown: &[u8]) -> Bytes {
+        self.own_buffer.map_or_else(|| Bytes::copy_from_slice(shown), Bytes::clone)
+    }
+
     /// Where the next frame begins.
     pub(crate) fn end(&self) -> u64 {
         self.position + self.total as u64
@@ -368,12 +375,12 @@ impl Segment {
                 step = HEADER_READ_BYTES;
             }
             let is_checked = common.magic == INTERNAL_MAGIC || at >= checked_from || batch::is_control(here);
-            let whole;
-            let shown = if is_checked && here.len() < common.total {
-                whole = self.read(at, common.total)?;
-                &whole[..]
-            } else {
-                here.get(..common.total.min(here.len())).unwrap_or_default()
+            let needs_own_buffer = is_checked && here.len() < common.total;
+            let own_buffer = if needs_own_buffer { Some(self.read(at, common.total)?) } else { None };
+            let own_buffer = own_buffer.as_ref();
+            let shown = match own_buffer {
+                Some(whole) => &whole[..],
+                None => here.get(..common.total.min(here.len())).unwrap_or_default(),
             };
             let frame = if is_checked { parse(shown) } else { parse_header(shown) };
             let frame = frame.map_err(|error| StorageError::frame(&self.path, at, &error))?;
@@ -383,7 +390,7 @@ impl Segment {
             };
             let behind = follow(&next, &common, &frame).map_err(|reason| corrupt(at, reason))?;
             next = behind;
-            if !visit(FrameAt { position: at, id, total: common.total, frame, next: behind }, shown)? {
+            if !visit(FrameAt { position: at, id, total: common.total, frame, next: behind, own_buffer }, shown)? {
                 return Ok(());
             }
         }

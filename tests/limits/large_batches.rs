@@ -92,3 +92,27 @@ fn health_names_the_batch_that_keeps_tombstones_until_it_is_readable() {
     wait_for_records(&node, "t", 2);
     assert!(!is_reported(&node));
 }
+
+/// Compaction had three copies of such a batch, and got the node killed at every start.
+#[test]
+#[ignore = "needs root"]
+fn compaction_does_not_copy_a_large_uncompressed_batch() {
+    let node = start_small();
+    let settings = [COMPACTED, &[("max.message.bytes", "104857600")]].concat();
+    node.create_topic("t", 1, &settings);
+
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record::new(Some("ann"), Some("her address"), now_ms()));
+    assert_eq!(produce(&node, "t", builder.build().expect("builds")), ErrorCode::None);
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record::new(Some("bob"), Some(&"a".repeat(90 * MIB)), now_ms()));
+    assert_eq!(produce(&node, "t", builder.build().expect("builds")), ErrorCode::None);
+    delete_ann(&node, "t");
+
+    wait::until("the first record is gone", DEADLINE, || {
+        let batches = calls::batches(&mut node.connect(), "t", 0, 0).expect("answers");
+        batches.first().is_some_and(|batch| batch.header.base_offset == 1)
+    });
+    let heap_bytes = node.process.peak() - node.process.resident_files();
+    assert!(heap_bytes < 240 * MIB as u64, "{heap_bytes} bytes");
+}

@@ -179,7 +179,7 @@ impl SegmentRewrite {
             throttle(found.total as u64)?;
             // The first frame of a file carries its format version and index.
             let opens_file = is_first && found.position == 0;
-            let whole = Bytes::copy_from_slice(shown);
+            let whole = found.owned(shown);
             let left = if opens_file { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
             self.is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));
             let kept = match left {
@@ -297,6 +297,10 @@ impl SegmentRewrite {
     }
 
     fn put(&mut self, id: EntryId, frame: Bytes) -> std::io::Result<()> {
+        // Alone, a large frame is written without a copy.
+        if frame.len() >= WRITE_BYTES && !self.frames.is_empty() {
+            self.write()?;
+        }
         let parsed = parse_trusted(&frame).map_err(std::io::Error::other)?;
         let mut content = self.segment.content.write();
         let position = content.end;
@@ -309,7 +313,11 @@ impl SegmentRewrite {
 
     fn write(&mut self) -> std::io::Result<()> {
         let start = self.length() - self.bytes as u64;
-        self.segment.files().queue.write(DiskWork::Compaction, self.file.as_ref(), &self.frames.concat(), start)?;
+        let bytes = match &self.frames[..] {
+            [only] => only.clone(),
+            frames => frames.concat().into(),
+        };
+        self.segment.files().queue.write(DiskWork::Compaction, self.file.as_ref(), &bytes, start)?;
         self.frames.clear();
         self.bytes = 0;
         Ok(())
@@ -334,7 +342,7 @@ pub(super) fn rewritten_bytes(
     let end = segment.content.read().end;
     segment.walk(segment.start(), end, 0, &mut |found, shown| {
         throttle(found.total as u64)?;
-        let whole = Bytes::copy_from_slice(shown);
+        let whole = found.owned(shown);
         let left =
             if found.position == 0 { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
         is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));

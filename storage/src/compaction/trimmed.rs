@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::filter::Filtered;
@@ -26,7 +25,7 @@ impl LogHandle {
         let end = segment.content.read().end;
         segment.walk(segment.start(), end, 0, &mut |found, shown| {
             let Frame::Batch(header, _) = found.frame else { return Ok(true) };
-            let batch = Batch { header, bytes: Bytes::copy_from_slice(shown) };
+            let batch = Batch { header, bytes: found.owned(shown) };
             has_any = trim_batch(&batch, log_start) != Filtered::Unchanged;
             Ok(false)
         })?;
