@@ -20,6 +20,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::EncodeError;
 use highwater_protocol::frame;
 use highwater_protocol::message::{Message, MetadataRequest, Request};
+use highwater_protocol::records::memory;
 use highwater_protocol::wire::{Chunk, Reader};
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
@@ -582,6 +583,12 @@ async fn read_response(read: &mut (impl AsyncRead + Unpin), buffers: &mut Buffer
             }
         }
     };
+
+    // A broker has a client for each HTTP reader, so the buffers that they keep would add up.
+    if memory::is_limited() {
+        let _reserved = memory::reserve(length).map_err(std::io::Error::other)?;
+        return read_rest(read, BytesMut::with_capacity(length), length).await;
+    }
     read_rest(read, buffers.take(length.min(BROKER_READ_BYTES)), length).await
 }
 

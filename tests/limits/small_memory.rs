@@ -494,3 +494,34 @@ fn the_assignment_of_a_group_counts_as_memory() {
     assert_eq!(join(&mut node.connect(), "new"), 0);
     assert!(counted() > before + 20_000, "{before} and {} bytes", counted());
 }
+
+/// Eight downloads of one value of 40 MB got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn downloads_of_a_large_value_take_turns() {
+    const VALUE_BYTES: usize = 40 << 20;
+    let node = start();
+    node.create_topic("large", 1, &[("max.message.bytes", "104857600")]);
+    store(&node, "large", VALUE_BYTES);
+
+    let caller = node.caller();
+    let download = || {
+        let answer = caller.get("/v1/topics/large/partitions/0/records/0/value");
+        assert_ne!(answer.status, 404, "the record exists");
+        (answer.status == 200).then(|| answer.bytes(200).len())
+    };
+    let lengths: Vec<usize> = std::thread::scope(|threads| {
+        let downloads: Vec<_> = (0..8).map(|_| threads.spawn(download)).collect();
+        downloads.into_iter().filter_map(|thread| thread.join().expect("ends")).collect()
+    });
+    assert!(!lengths.is_empty() && lengths.iter().all(|length| *length == VALUE_BYTES), "{lengths:?}");
+    check_peak(&node);
+}
+
+/// Stores one uncompressed record.
+fn store(node: &TestNode, topic: &str, value_bytes: usize) {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record::new(None, Some(&"v".repeat(value_bytes)), now_ms()));
+    let stored = calls::produce(&mut node.connect(), topic, 0, -1, builder.build().expect("builds"));
+    assert_eq!(stored.expect("answers").error_code, 0);
+}

@@ -38,7 +38,7 @@ pub fn reserve(bytes: usize) -> Result<ReservedMemory, RecordsError> {
 }
 
 /// Whether a reservation can fail in this process.
-pub(super) fn is_limited() -> bool {
+pub fn is_limited() -> bool {
     SOURCE.get().is_some()
 }
 

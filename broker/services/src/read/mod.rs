@@ -213,6 +213,9 @@ impl Reads {
             Records::Local(slice) => slice,
             Records::Remote(slice) => return Ok(self.remote.deliver(slice).bytes),
         };
+        let Ok(_reserved) = highwater_protocol::records::memory::reserve(slice.length) else {
+            return Err(ErrorCode::KafkaStorageError);
+        };
         if let Some(read) = slice.read_resident() {
             return read.map_err(|error| self.report(partition, error));
         }

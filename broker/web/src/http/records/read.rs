@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use highwater_common::position::Position;
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::memory::UNRESERVED_BYTES;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -176,7 +177,8 @@ pub(in crate::http) async fn value(
 
     let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
     Ok(match record.value {
-        // A copy, because the value would keep its whole batch in memory.
+        Some(value) if value.len() > UNRESERVED_BYTES => (headers, value).into_response(),
+        // A copy, because a small value would keep its whole batch in memory.
         Some(value) => (headers, value.to_vec()).into_response(),
         None => StatusCode::NO_CONTENT.into_response(),
     })
