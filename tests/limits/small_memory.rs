@@ -525,3 +525,20 @@ fn store(node: &TestNode, topic: &str, value_bytes: usize) {
     let stored = calls::produce(&mut node.connect(), topic, 0, -1, builder.build().expect("builds"));
     assert_eq!(stored.expect("answers").error_code, 0);
 }
+
+/// 250 tails that got the same record of 900 kB at the same moment got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn tails_of_one_topic_take_turns() {
+    let node = start();
+    node.create_topic("one", 1, &[]);
+    let tails: Vec<_> = (0..300).map(|_| node.caller().get("/v1/tail?topic=one")).collect();
+
+    std::thread::scope(|threads| {
+        for mut tail in tails {
+            threads.spawn(move || while tail.event().expect("the tail goes on").1.get("offset").is_none() {});
+        }
+        store(&node, "one", 900_000);
+    });
+    check_peak(&node);
+}

@@ -121,14 +121,22 @@ impl EventStream {
     }
 
     /// Takes the events, and queues them as soon as the node has memory and the reader has left room for them. Returns how long it
-    /// waited for the reader.
-    pub(super) async fn send(&self, events: &mut EventBuffer) -> Result<Duration, HttpError> {
+    /// waited for the reader. Events for which memory is `reserved` do not wait for it again.
+    pub(super) async fn send(
+        &self,
+        events: &mut EventBuffer,
+        reserved: Option<MemoryShare>,
+    ) -> Result<Duration, HttpError> {
         let mut events = std::mem::take(events);
         if events.len() == 0 {
             return Ok(Duration::ZERO);
         }
         events.0.shrink_to_fit();
-        let mut memory = self.memory.share();
+        let memory = reserved.map(|mut reserved| {
+            reserved.resize(events.len());
+            reserved
+        });
+        let mut memory = memory.unwrap_or_else(|| self.memory.share());
         memory.grow_to(events.len()).await?;
         // A few events may have got no memory. Nothing else waits in the queue with them.
         let needed = if memory.try_grow_to(events.len()) { events.len() } else { EVENT_BYTES };

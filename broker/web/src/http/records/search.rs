@@ -191,7 +191,7 @@ impl Search {
     }
 
     async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
-        let sent = tokio::time::timeout(WRITE_STALL, stream.send(&mut self.events)).await;
+        let sent = tokio::time::timeout(WRITE_STALL, stream.send(&mut self.events, None)).await;
         let stalled = format!("the caller read nothing for {} s", WRITE_STALL.as_secs());
         sent.map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))??;
         Ok(())

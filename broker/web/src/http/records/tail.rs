@@ -37,9 +37,10 @@ use crate::http::error::HttpError;
 use crate::http::events::{EventBuffer, EventStream, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
 use crate::http::limits::{
-    EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
+    EVENT_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_FETCH_BYTES, TAIL_PARTITIONS,
     TAIL_SKIP_TIME,
 };
+use crate::http::memory::MemoryShare;
 use crate::http::ticket::ReadingCaller;
 
 /// In a cursor, the offset of a partition whose start is not known yet.
@@ -94,6 +95,7 @@ pub(in crate::http) async fn tail(
         watch_check: now + WATCH_CHECK,
         behind: BTreeSet::new(),
         events: EventBuffer::default(),
+        memory: None,
         id_due: Some(now),
         offsets_since_id: 0,
         waited: Duration::ZERO,
@@ -171,11 +173,21 @@ struct Tail {
     behind: BTreeSet<usize>,
     /// Not sent yet.
     events: EventBuffer,
+    /// What the last fetch has reserved for these events.
+    memory: Option<MemoryShare>,
     /// When the reader has to get the newest id, if it lacks it.
     id_due: Option<Instant>,
     offsets_since_id: i64,
     /// How long the reader has held this tail up since it last had all records.
     waited: Duration,
+}
+
+/// The answer of a Fetch.
+struct FetchedLane {
+    lane: FetchLane,
+    answers: Vec<FetchedPartition>,
+    /// For its records and their events. A fetch that waits for new records has none.
+    memory: Option<MemoryShare>,
 }
 
 /// The answer of a Fetch for one partition.
@@ -224,18 +236,15 @@ impl Tail {
 
             // A lane that is running keeps its queue. The others are running from now on.
             let due: Vec<_> = self.queued.extract_if(.., |lane, _| running.insert(*lane)).collect();
-            if !due.is_empty() && (round == 0 || !self.behind.is_empty()) {
-                // A tail that may get many records waits for memory before it has them. `send` fails if there is none.
-                drop(self.reader.caller.memory.take(HTTP_CHUNK_BYTES).await);
-            }
             for (lane, indexes) in due {
                 fetches.push(self.fetch(lane, indexes, round));
             }
 
             let deadline = self.deadline();
             tokio::select! {
-                Some((lane, answers)) = fetches.next() => {
+                Some(FetchedLane { lane, answers, memory }) = fetches.next() => {
                     running.remove(&lane);
+                    self.memory = memory;
                     for FetchedPartition { at, from, chunk } in answers {
                         self.add_fetched(at, from, chunk).await?;
                         if self.events.len() >= EVENT_BYTES / 2 {
@@ -342,7 +351,7 @@ impl Tail {
         lane: FetchLane,
         mut indexes: Vec<usize>,
         round: usize,
-    ) -> impl Future<Output = (FetchLane, Vec<FetchedPartition>)> + use<> {
+    ) -> impl Future<Output = FetchedLane> + use<> {
         // The first partitions may fill a response, so they take turns. Each keeps its own, because all lanes share the rounds.
         indexes.sort_by_key(|at| self.partitions[*at].last_first);
         self.partitions[indexes[0]].last_first = Some(round);
@@ -361,13 +370,18 @@ impl Tail {
             if pause_ms > 0 {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
-            let chunks = reader.fetch(lane.leader, &fetch_offsets, wait).await;
+            // All tails of a topic get the same records at the same moment, so they take turns.
+            let memory = if is_idle { Ok(None) } else { reader.caller.memory.take(TAIL_FETCH_BYTES).await.map(Some) };
+            let (chunks, memory) = match memory {
+                Ok(memory) => (reader.fetch(lane.leader, &fetch_offsets, wait).await, memory),
+                Err(error) => (vec![Err(error); fetch_offsets.len()], None),
+            };
 
             let mut answers = Vec::with_capacity(chunks.len());
             for ((at, (_, from)), chunk) in indexes.into_iter().zip(fetch_offsets).zip(chunks) {
                 answers.push(FetchedPartition { at, from, chunk });
             }
-            (lane, answers)
+            FetchedLane { lane, answers, memory }
         }
     }
 
@@ -503,7 +517,7 @@ impl Tail {
         if self.behind.is_empty() {
             self.waited = Duration::ZERO;
         }
-        self.waited += stream.send(&mut self.events).await?;
+        self.waited += stream.send(&mut self.events, self.memory.take()).await?;
         if self.waited > TAIL_SKIP_TIME && !self.is_lossless {
             self.waited = Duration::ZERO;
             for tail in &mut self.partitions {
