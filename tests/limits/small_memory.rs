@@ -12,7 +12,7 @@ use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPart
 use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, FetchRequest, OffsetCommitRequest,
-    ProduceRequest,
+    OffsetFetchRequest, ProduceRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -541,4 +541,18 @@ fn tails_of_one_topic_take_turns() {
         store(&node, "one", 900_000);
     });
     check_peak(&node);
+}
+
+/// 35 clients that did not read the offsets of a group with much metadata got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn large_offsets_wait_while_memory_is_full() {
+    let node = start();
+    let mut wire = node.connect();
+    wait::until("the offsets are stored", WITHIN, || commit(&mut wire, 0) == 0);
+    let request = OffsetFetchRequest { group_id: "g0".to_owned(), topics: None, ..Default::default() };
+    assert_eq!(wire.call(&request, 2).expect("answers").error_code, 0);
+
+    set_limit(&node, used_bytes(&node) / 2);
+    assert_eq!(wire.call(&request, 2).expect("answers").error_code, ErrorCode::CoordinatorLoadInProgress.number());
 }

@@ -27,6 +27,8 @@ use highwater_protocol::message::{
 };
 use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::by_topic;
+use highwater_services::base::limits::READ_BYTES;
+use highwater_services::base::memory;
 use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
@@ -264,7 +266,8 @@ pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actio
     }
 
     let owned_context = context.clone();
-    context.respond_later(async move {
+    // A response may be large, so a client that does not read it must not get another.
+    context.respond_exclusively(async move {
         let mut groups = Vec::new();
         for fetch in fetches {
             groups.push(finish_fetch(&owned_context, fetch).await);
@@ -296,7 +299,8 @@ fn start_fetch(
 async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFetchResponseGroup {
     let PendingFetch { group, rejected, reply } = fetch;
     let mut response = match coordinator_reply(reply).await {
-        Ok(Reply::FetchOffsets(response)) => response,
+        Ok(Reply::FetchOffsets(response)) if fits_into_memory(&response) => response,
+        Ok(Reply::FetchOffsets(_)) => fetch_failed(&group, ErrorCode::CoordinatorLoadInProgress),
         Ok(other) => unreachable!("unexpected reply to an offset fetch: {other:?}"),
         Err(code) => fetch_failed(&group, code),
     };
@@ -314,6 +318,13 @@ async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFe
     }
     response.topics.extend(rejected);
     response
+}
+
+/// Whether the node can keep a response until its client has read it. Only the metadata of offsets makes one large.
+fn fits_into_memory(response: &OffsetFetchResponseGroup) -> bool {
+    let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+    let bytes = partitions.filter_map(|partition| partition.metadata.as_ref()).map(String::len).sum();
+    bytes <= READ_BYTES || memory::reserve(bytes).is_ok()
 }
 
 /// Removes repeated partitions: otherwise a small request could ask for large metadata many times.
