@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{self, concatenated};
+use highwater_protocol::message::create_acls_request::AclCreation;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::{
-    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, FetchRequest, OffsetCommitRequest,
-    OffsetFetchRequest, ProduceRequest,
+    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteGroupsRequest, DescribeAclsRequest,
+    FetchRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -30,12 +31,16 @@ const WITHIN: Duration = Duration::from_secs(60);
 
 /// Starts a node that sees the files of such a cgroup, in both versions. Nothing enforces the limit.
 fn start() -> TestNode {
+    start_with(&[])
+}
+
+fn start_with(settings: &[(&str, &str)]) -> TestNode {
     let script = format!(
         "mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && echo {LIMIT_BYTES} > memory.max && \
          cp memory.max memory/memory.limit_in_bytes && exec \"$@\""
     );
     let wrapper = ["unshare", "--mount", "sh", "-c", &script, "sh"];
-    let node = TestNode::start_under(&wrapper, &[("offsets.topic.num.partitions", "4")]);
+    let node = TestNode::start_under(&wrapper, &[settings, &[("offsets.topic.num.partitions", "4")]].concat());
     node.create_topic("t", PARTITIONS, &[]);
     node
 }
@@ -555,4 +560,41 @@ fn large_offsets_wait_while_memory_is_full() {
 
     set_limit(&node, used_bytes(&node) / 2);
     assert_eq!(wire.call(&request, 2).expect("answers").error_code, ErrorCode::CoordinatorLoadInProgress.number());
+}
+
+/// One request for 25,000 ACLs with long names got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn a_list_of_acls_that_does_not_fit_is_rejected() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let node = start_with(&[authorizer, ("super.users", "User:ANONYMOUS")]);
+    let mut wire = node.connect();
+    let (topic, literal, read, allow, any) = (2, 3, 3, 3, 1);
+    for hundred in 0..20 {
+        let creation = |number| AclCreation {
+            resource_type: topic,
+            resource_name: format!("{hundred}-{number}-{}", "t".repeat(900)),
+            resource_pattern_type: literal,
+            principal: format!("User:{}", "u".repeat(900)),
+            host: "*".to_owned(),
+            operation: read,
+            permission_type: allow,
+        };
+        let request = CreateAclsRequest { creations: (0..100).map(creation).collect() };
+        assert_eq!(wire.call(&request, 1).expect("answers").results[0].error_code, 0);
+    }
+    let request = DescribeAclsRequest {
+        resource_type_filter: any,
+        resource_name_filter: None,
+        pattern_type_filter: any,
+        principal_filter: None,
+        host_filter: None,
+        operation: any,
+        permission_type: any,
+    };
+    assert_eq!(wire.call(&request, 1).expect("answers").resources.len(), 2000);
+
+    set_limit(&node, used_bytes(&node) / 2);
+    let message = wire.call(&request, 1).expect("answers").error_message.unwrap_or_default();
+    assert!(message.contains("filter them by resource or principal"), "{message}");
 }

@@ -14,6 +14,7 @@ use highwater_protocol::message::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
     DescribeAclsResponse,
 };
+use highwater_protocol::records::memory;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::{Resource, acl_resource};
@@ -43,9 +44,19 @@ fn describe_acls(
         [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type];
     let names = [&request.resource_name_filter, &request.principal_filter, &request.host_filter];
     let filter = parse_filter(numbers, names.map(Option::as_ref))?;
+    let image = context.shell.image();
+    let acls = &image.security.acls;
+
+    // The response needs each name twice while it is encoded.
+    let name_bytes: usize = acls.find(&filter).map(|acl| acl.resource_name.len() + acl.principal.len()).sum();
+    let _reserved = memory::reserve(2 * name_bytes).map_err(|error| {
+        let message = format!("cannot list so many ACLs at once: filter them by resource or principal ({error})");
+        Rejection { code: ErrorCode::ThrottlingQuotaExceeded, message }
+    })?;
+
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     // All ACLs of a resource follow each other.
-    for acl in context.shell.image().security.acls.find(&filter) {
+    for acl in acls.find(&filter) {
         let Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } = acl;
         let resource_type = resource_type.number();
         let pattern_type = pattern_type.number();
