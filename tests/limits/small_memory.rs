@@ -26,6 +26,8 @@ use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http, wait};
 
 const LIMIT_BYTES: u64 = 256 << 20;
+/// Less than any node uses, even after its allocator has returned all free pages.
+const TOO_FEW_BYTES: u64 = 4 << 20;
 const PARTITIONS: i32 = 100;
 const WITHIN: Duration = Duration::from_secs(60);
 
@@ -196,10 +198,11 @@ fn connections_are_rejected_only_when_memory_is_short() {
     wait::until("the node has recovered", WITHIN, || used_bytes(&node) < LIMIT_BYTES / 3);
 
     let _idle: Vec<Wire> = (0..300).map(|_| served(&node).expect("is served")).collect();
-    set_limit(&node, used_bytes(&node) / 2);
+    set_limit(&node, TOO_FEW_BYTES);
     wait::until("new connections are rejected", WITHIN, || served(&node).is_none());
     assert!(node.process.wait_for_log("MiB of memory; give it more", WITHIN).is_some());
-    assert!(health(&node).contains("so it rejects new connections and partitions"));
+    let health = health(&node);
+    assert!(health.contains("so it rejects new connections and partitions"), "{health}");
 }
 
 /// Health said nothing while another process took nine tenths of the container.
@@ -537,7 +540,7 @@ fn store(node: &TestNode, topic: &str, value_bytes: usize) {
 fn tails_of_one_topic_take_turns() {
     let node = start();
     node.create_topic("one", 1, &[]);
-    let tails: Vec<_> = (0..300).map(|_| node.caller().get("/v1/tail?topic=one")).collect();
+    let tails: Vec<_> = (0..300).map(|_| node.caller().get("/v1/tail?topic=one&preview=10")).collect();
 
     std::thread::scope(|threads| {
         for mut tail in tails {
@@ -553,12 +556,13 @@ fn tails_of_one_topic_take_turns() {
 #[ignore = "needs root"]
 fn large_offsets_wait_while_memory_is_full() {
     let node = start();
+    node.ok(&["group", "reset", "g0", "-t", "t", "--to", "start", "--yes"], "");
     let mut wire = node.connect();
-    wait::until("the offsets are stored", WITHIN, || commit(&mut wire, 0) == 0);
+    assert_eq!(commit(&mut wire, 0), 0);
     let request = OffsetFetchRequest { group_id: "g0".to_owned(), topics: None, ..Default::default() };
     assert_eq!(wire.call(&request, 2).expect("answers").error_code, 0);
 
-    set_limit(&node, used_bytes(&node) / 2);
+    set_limit(&node, TOO_FEW_BYTES);
     assert_eq!(wire.call(&request, 2).expect("answers").error_code, ErrorCode::CoordinatorLoadInProgress.number());
 }
 
@@ -594,7 +598,7 @@ fn a_list_of_acls_that_does_not_fit_is_rejected() {
     };
     assert_eq!(wire.call(&request, 1).expect("answers").resources.len(), 2000);
 
-    set_limit(&node, used_bytes(&node) / 2);
+    set_limit(&node, TOO_FEW_BYTES);
     let message = wire.call(&request, 1).expect("answers").error_message.unwrap_or_default();
     assert!(message.contains("filter them by resource or principal"), "{message}");
 }
