@@ -47,7 +47,8 @@ fn delete_ann(node: &TestNode, topic: &str) {
 
 fn wait_for_records(node: &TestNode, topic: &str, expected: usize) {
     wait::until(&format!("{topic} has {expected} records"), DEADLINE, || {
-        let batches = calls::batches(&mut node.connect(), topic, 0, 0).expect("answers");
+        let mut batches = calls::batches(&mut node.connect(), topic, 0, 0).expect("answers");
+        batches.retain(|batch| !batch.header.is_control());
         batches.iter().map(|batch| batch.header.count as usize).sum::<usize>() == expected
     });
 }
