@@ -104,9 +104,14 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
             .collect();
         assert!(metrics.len() >= 10, "the metrics were found: {metrics:?}");
         for metric in metrics {
-            // This node has no peer, no mirror, no subscription, and no record that has failed in a queue.
-            let has_none =
-                ["highwater_peer_silent", "highwater_mirror_", "highwater_queue_", "highwater_subscription_"];
+            // This node has no peer, no mirror, no subscription, no group member, and no record that has failed in a queue.
+            let has_none = [
+                "highwater_peer_silent",
+                "highwater_mirror_",
+                "highwater_queue_",
+                "highwater_subscription_",
+                "highwater_consumergroup_lag_without_commit",
+            ];
             let sample = if has_none.iter().any(|start| metric.starts_with(start)) {
                 format!("# TYPE {metric}")
             } else {
