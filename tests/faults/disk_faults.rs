@@ -270,12 +270,14 @@ fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
     assert_eq!(calls::read_all(&mut wire, "big", 0, 0).expect("reads").len(), taken);
     fill_up(&mut wire);
     calls::delete_records(&mut wire, "big", 0, -1).expect("answers").expect("trims");
+    // The freed space counts from the next tick on.
     let deadline = Instant::now() + DEADLINE;
-    while produce(&mut wire, "big", 1_000_000).error_code != 0 {
-        assert!(Instant::now() < deadline, "records are taken again within {DEADLINE:?}");
+    let mut taken_again = 0;
+    while taken_again <= 40 {
+        let (taken, reason) = fill_up(&mut wire);
+        taken_again += taken;
+        assert!(Instant::now() < deadline, "{taken_again} MB came back: {reason}");
     }
-    let (taken, reason) = fill_up(&mut wire);
-    assert!(taken > 40, "{taken} MB came back: {reason}");
 }
 
 /// Free space was checked for all batches of a request before the first one was written, and followers wrote whatever the leaders of
