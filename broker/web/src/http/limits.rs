@@ -99,8 +99,6 @@ pub(super) const EVENT_BYTES: usize = 1 << 20;
 pub(super) const EVENT_KEEPALIVE: Duration = Duration::from_secs(15);
 /// Tails of a node, the partitions that one may ask for, and how long its reader may hold it up before it skips records.
 pub(super) const TAILS: usize = 1000;
-/// What a tail reserves before a fetch: for a batch of the default size, and for its events.
-pub(super) const TAIL_FETCH_BYTES: usize = 2 * EVENT_BYTES;
 pub(super) const TAIL_PARTITIONS: usize = 1000;
 pub(super) const TAIL_SKIP_TIME: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.

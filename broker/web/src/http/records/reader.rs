@@ -418,6 +418,28 @@ impl RecordReader {
         Some(Chunk::new(batches, read::aborted_transactions(&slice.aborted), from.0, log.end))
     }
 
+    /// Estimates the size of a fetch by this node's replicas. A partition without one counts as a whole chunk.
+    pub(super) fn expected_bytes(&self, fetch_offsets: &[(TopicPartition, i64)]) -> usize {
+        let mut bytes = 0;
+        for (partition, from) in fetch_offsets {
+            bytes += self.bytes_here(partition, *from).unwrap_or(HTTP_CHUNK_BYTES);
+            if bytes >= HTTP_CHUNK_BYTES {
+                break;
+            }
+        }
+        bytes
+    }
+
+    fn bytes_here(&self, partition: &TopicPartition, from: i64) -> Option<usize> {
+        let (replica, log) = self.replica(partition)?;
+        if from >= log.end {
+            return Some(0);
+        }
+        let offsets = Offset(from.max(log.start))..Offset(log.end);
+        let slice = self.caller.shell.reads.find_local(&replica, offsets, HTTP_CHUNK_BYTES, self.isolation())?;
+        Some(slice.length)
+    }
+
     /// Returns the end of what may be read in this node's replica.
     pub(super) fn end_here(&self, partition: &TopicPartition) -> Option<i64> {
         self.replica(partition).map(|(_, log)| log.end)

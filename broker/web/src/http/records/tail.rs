@@ -20,6 +20,7 @@ use highwater_common::position::Position;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::Party;
 use serde_json::json;
 use tokio::time::Instant;
@@ -37,8 +38,7 @@ use crate::http::error::HttpError;
 use crate::http::events::{EventBuffer, EventStream, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
 use crate::http::limits::{
-    EVENT_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_FETCH_BYTES, TAIL_PARTITIONS,
-    TAIL_SKIP_TIME,
+    EVENT_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS, TAIL_SKIP_TIME,
 };
 use crate::http::memory::MemoryShare;
 use crate::http::ticket::ReadingCaller;
@@ -186,7 +186,7 @@ struct Tail {
 struct FetchedLane {
     lane: FetchLane,
     answers: Vec<FetchedPartition>,
-    /// For its records and their events. A fetch that waits for new records has none.
+    /// For its records and their events. A small fetch has none, nor has one that waits for new records.
     memory: Option<MemoryShare>,
 }
 
@@ -370,8 +370,14 @@ impl Tail {
             if pause_ms > 0 {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
-            // All tails of a topic get the same records at the same moment, so they take turns.
-            let memory = if is_idle { Ok(None) } else { reader.caller.memory.take(TAIL_FETCH_BYTES).await.map(Some) };
+            // All tails of a topic get the same records at the same moment, so they take turns for large ones.
+            let expected_bytes = if is_idle { 0 } else { reader.expected_bytes(&fetch_offsets) };
+            let memory = if expected_bytes > READ_BYTES {
+                // Their events take as much again.
+                reader.caller.memory.take(2 * expected_bytes).await.map(Some)
+            } else {
+                Ok(None)
+            };
             let (chunks, memory) = match memory {
                 Ok(memory) => (reader.fetch(lane.leader, &fetch_offsets, wait).await, memory),
                 Err(error) => (vec![Err(error); fetch_offsets.len()], None),
