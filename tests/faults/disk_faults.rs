@@ -238,16 +238,21 @@ fn a_full_disk_rejects_records_until_there_is_space() {
 /// Produces until the floor rejects a batch. Returns the number of acknowledged batches, and the message.
 fn fill_up(wire: &mut Wire) -> (usize, String) {
     let deadline = Instant::now() + DEADLINE;
-    for taken in 0.. {
+    let mut taken = 0;
+    loop {
         assert!(Instant::now() < deadline, "the floor is reached within {DEADLINE:?}");
         let answer = produce(wire, "big", 1_000_000);
-        if answer.error_code != 0 {
-            let reason = refused(answer);
-            assert!(reason.contains("below the floor"), "the floor comes before a full disk: {reason}");
+        if answer.error_code == 0 {
+            taken += 1;
+            continue;
+        }
+        let reason = refused(answer);
+        assert!(reason.contains("below the floor"), "the floor comes before a full disk: {reason}");
+        // That one goes by the free space at the last tick, and a client retries.
+        if !reason.contains("could take it below") {
             return (taken, reason);
         }
     }
-    unreachable!("a disk is full at some time")
 }
 
 /// Spare journal files took most of a small volume, and a trim freed nothing if all records were in the active segment.
@@ -260,9 +265,13 @@ fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
     let mut process = Process::start_under(ENDS_WITH_THE_TEST, &start);
     let mut wire = Wire::connect(process.kafka()).expect("it serves");
     create(&mut wire, "big");
-    let (taken, reason) = fill_up(&mut wire);
-    assert!(taken > 50, "{taken} MB of 96 are for records: {reason}");
-    process.wait_for_log("the disk is nearly full", DEADLINE).expect("the log says so");
+    // Between two measurements, the node's estimate may reach the floor before the disk does.
+    let mut taken = 0;
+    wait::until("the log says that the disk is nearly full", DEADLINE, || {
+        taken += fill_up(&mut wire).0;
+        process.wait_for_log("the disk is nearly full", Duration::from_millis(200)).is_some()
+    });
+    assert!(taken > 50, "{taken} MB of 96 are for records");
     process.kill();
 
     let again = Process::start_under(ENDS_WITH_THE_TEST, &start);
@@ -270,14 +279,12 @@ fn a_small_volume_holds_mostly_records_and_a_trim_frees_space() {
     assert_eq!(calls::read_all(&mut wire, "big", 0, 0).expect("reads").len(), taken);
     fill_up(&mut wire);
     calls::delete_records(&mut wire, "big", 0, -1).expect("answers").expect("trims");
-    // The freed space counts from the next tick on.
     let deadline = Instant::now() + DEADLINE;
-    let mut taken_again = 0;
-    while taken_again <= 40 {
-        let (taken, reason) = fill_up(&mut wire);
-        taken_again += taken;
-        assert!(Instant::now() < deadline, "{taken_again} MB came back: {reason}");
+    while produce(&mut wire, "big", 1_000_000).error_code != 0 {
+        assert!(Instant::now() < deadline, "records are taken again within {DEADLINE:?}");
     }
+    let (taken, reason) = fill_up(&mut wire);
+    assert!(taken > 40, "{taken} MB came back: {reason}");
 }
 
 /// Free space was checked for all batches of a request before the first one was written, and followers wrote whatever the leaders of
