@@ -243,7 +243,9 @@ impl World {
             Action::SettleEach(verdicts.iter().map(claim).collect())
         };
         verdicts.iter().for_each(|(job, verdict)| self.queue_history.send(job, verdict));
-        let (moment, wall) = (self.queue_history.moment(serving.epoch), self.hosts[host].clock(self.now_us).wall.0);
+        let moment = self.queue_history.moment(serving.epoch);
+        // While clocks disagree, a queue counts a delay from the earliest one.
+        let wall = self.hosts[host].clock(self.now_us).earliest().0;
         Some(Settling { pending: self.ask_queue(host, &queue, action), verdicts, moment, wall })
     }
 
