@@ -403,6 +403,27 @@ fn large_requests_that_arrive_together_are_all_answered() {
     });
 }
 
+/// Their announced lengths made other producers wait, and got them closed, while most of the memory was free.
+#[test]
+#[ignore = "needs root"]
+fn slow_senders_keep_nobody_waiting_while_half_of_the_memory_is_free() {
+    let node = start();
+    let request = produce_frame(4_000_000);
+    let (beginning, rest) = request.split_at(100_000);
+    let mut wires: Vec<Wire> = (0..100).map(|_| node.connect()).collect();
+    for wire in &mut wires {
+        wire.send_bytes(beginning).expect("sends");
+    }
+    wait::until("the node has read all that was sent", WITHIN, || queued_bytes(&node) == 0);
+
+    for mut wire in wires {
+        wire.send_bytes(rest).expect("sends");
+        wire.receive::<ProduceRequest>(calls::PRODUCE).expect("answers");
+    }
+    let waited = node.process.first_metric::<f64>("highwater_shared_wait_seconds_total{resource=\"request_bytes\"} ");
+    assert_eq!(waited, Some(0.0));
+}
+
 /// 250 producers that had each sent one large batch got the node killed.
 #[test]
 #[ignore = "needs root"]

@@ -212,7 +212,9 @@ impl Arrival {
         }
         // Large bodies that each held a part of their memory would wait for each other.
         let rest = if self.bytes > READ_BYTES { self.announced_rest() } else { 0 };
-        self.reserve(self.bytes.saturating_add(rest)).await?;
+        if rest == 0 || self.port.budget.memory.counts_announced_lengths() {
+            self.reserve(self.bytes.saturating_add(rest)).await?;
+        }
         Ok(Some(piece))
     }
 

@@ -84,8 +84,8 @@ impl Connection {
     /// Returns the space for the next read. An announced length counts only once the request has its memory.
     fn next_read_bytes(&self) -> Result<usize, CloseReason> {
         let unreserved = unreserved_bytes();
-        let has_memory = self.buffer_memory.is_some() && self.read.len() >= unreserved;
-        if !has_memory {
+        let has_memory = self.buffer_memory.is_some() || !self.shell.budget.memory.counts_announced_lengths();
+        if !has_memory || self.read.len() < unreserved {
             return Ok(unreserved.max(self.read.len()));
         }
         let missing = self.first_request_bytes()?.saturating_sub(self.read.len());
@@ -119,7 +119,8 @@ impl Connection {
         // All of it at once: requests that each held a part would wait for each other.
         let request_bytes = self.first_request_bytes()?.max(self.read.len());
         self.reserve_large(request_bytes).await?;
-        if !self.lacks_memory {
+        let needs_permit = self.reservation.is_some() || self.shell.budget.memory.counts_announced_lengths();
+        if needs_permit && !self.lacks_memory {
             self.reserve(request_bytes, unreserved).await?;
         }
         // The client cannot send while the node waits for memory.

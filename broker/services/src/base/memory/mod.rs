@@ -185,6 +185,11 @@ pub(crate) fn is_in_container() -> bool {
     PROCESS.is_in_container.load(Ordering::Relaxed)
 }
 
+/// Whether at least half of the container's memory is free.
+pub(crate) fn is_half_free() -> bool {
+    is_in_container() && !planned().is_above_half()
+}
+
 /// Whether a client may have this much more whatever it has already, because that makes memory short for nobody.
 pub(crate) fn has_plenty_for(bytes: usize) -> bool {
     let mut promised = with_reservations();

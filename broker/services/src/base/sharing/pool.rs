@@ -99,6 +99,12 @@ impl Pool {
         self.ledger.lock().largest()
     }
 
+    /// Whether a request has to take its announced length before the rest of it is read. While half of the memory is free, it is
+    /// only measured as it arrives, so that slow senders keep nobody waiting for memory that they have not filled.
+    pub fn counts_announced_lengths(&self) -> bool {
+        !(self.grants.exceed_capacity && memory::is_half_free())
+    }
+
     pub(crate) fn set_capacity(&self, capacity: usize) {
         let mut ledger = self.ledger.lock();
         ledger.capacity = capacity;
