@@ -89,9 +89,9 @@ impl Handler {
 
     /// Calls the function, and logs a failure. Attempts count from 1.
     pub(crate) async fn attempt(&self, record: &ConsumerRecord, attempt: u32) -> Attempt {
-        #[cfg(feature = "opentelemetry")]
+        #[cfg(any(test, feature = "opentelemetry"))]
         let span = record.span();
-        #[cfg(not(feature = "opentelemetry"))]
+        #[cfg(not(any(test, feature = "opentelemetry")))]
         let span = tracing::Span::none();
         span.record("messaging.consumer.group.name", &self.group);
 

@@ -50,7 +50,7 @@ mod supervision;
 mod test_records;
 mod tls;
 mod topic_partition;
-#[cfg(feature = "opentelemetry")]
+#[cfg(any(test, feature = "opentelemetry"))]
 mod trace;
 #[cfg(any(feature = "json", feature = "protobuf"))]
 mod typed;

@@ -89,22 +89,4 @@ fn hex_digits(text: &str, length: usize) -> Option<&str> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_malformed_parent_is_ignored() {
-        let ids = "0123456789abcdef0123456789abcdef-0123456789abcdef";
-        let sender = parse(&format!(" 00-{ids}-01 "), "shop=1").expect("valid");
-        assert_eq!(format!("{}-{}", sender.trace_id(), sender.span_id()), ids);
-        assert!(sender.is_sampled() && sender.trace_state().get("shop") == Some("1"));
-        assert!(parse(&format!("01-{ids}-00-more"), "?").is_some());
-
-        let zeros = format!("00-{:032}-{:016}-01", 0, 0);
-        for parent in
-            [format!("00-{ids}"), format!("00-{ids}-01-more"), format!("ff-{ids}-01"), "00-1-1-01".to_owned(), zeros]
-        {
-            assert_eq!(parse(&parent, ""), None, "{parent}");
-        }
-    }
-}
+mod tests;

@@ -473,9 +473,9 @@ impl Producer {
         // Otherwise a loop around this would keep the sender from its thread until the buffer is full.
         tokio::task::coop::consume_budget().await;
         record.topic = self.topic_of(record.topic)?;
-        #[cfg(feature = "opentelemetry")]
+        #[cfg(any(test, feature = "opentelemetry"))]
         let headers = crate::trace::with_current_span(record.headers);
-        #[cfg(feature = "opentelemetry")]
+        #[cfg(any(test, feature = "opentelemetry"))]
         let record = RecordRef { headers: headers.as_deref().unwrap_or(record.headers), ..record };
 
         match self.try_push(&record)? {
@@ -491,7 +491,7 @@ impl Producer {
         if record.topic.is_empty() {
             record.topic = self.topic_of("").map_err(TryEnqueue::Refused)?.to_owned();
         }
-        #[cfg(feature = "opentelemetry")]
+        #[cfg(any(test, feature = "opentelemetry"))]
         if let Some(headers) = crate::trace::with_current_span(&record.headers) {
             record.headers = headers;
         }

@@ -1,4 +1,4 @@
-//! What services use of the client: types, checked flushes, workers and traces. With `KAFKA_BOOTSTRAP`, these tests use that
+//! What services use of the client: types, checked flushes and workers. With `KAFKA_BOOTSTRAP`, these tests use that
 //! broker, as `tests/client/on-kafka` has them do.
 
 mod contradictions;
@@ -6,7 +6,6 @@ mod librdkafka;
 mod losses;
 mod stalls;
 mod tails;
-mod traces;
 mod typed;
 mod workers;
 

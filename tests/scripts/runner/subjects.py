@@ -43,7 +43,7 @@ KILLS = "faults --only no_acknowledged_record_is_lost"
 OTHER_CLUSTERS = "clusters " + " ".join(
     f"--skip {name}" for name in ["lose_no_acknowledged_record", "rolling_restart::", "restore::", "upgrade::", "everything::"]
 )
-OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_service simulator machines storage corpus"
+OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_service highwater_client simulator machines storage corpus"
 
 # Those that take longest come first, so that no lane is left alone at the end.
 SUBJECTS = [
@@ -86,7 +86,7 @@ SUBJECTS = [
         ["tests/console/run", "tests/console/with-keycloak"],
         install="INSTALL_ONLY=1 tests/console/run",
     ),
-    same("commands", "tests/scripts/binaries cli broker order_service"),
+    same("commands", "tests/scripts/binaries cli broker order_service highwater_client"),
     same("limits", "tests/scripts/binaries limits"),
     Subject(
         "memory",
