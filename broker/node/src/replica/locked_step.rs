@@ -139,6 +139,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Handles what is in the mailbox, unless another thread holds the lock. That thread does it after unlocking.
+    #[inline(never)]
     pub(crate) fn handle_mailbox(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         while !self.mailbox.is_empty() {
             // The flusher must not write held batches. The step that does so takes its results too.
@@ -160,6 +161,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Takes the flusher's results: durable Readys, a truncation that may happen now, or a failure.
+    #[inline(never)]
     pub(crate) fn take_flush_results(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         // A failure comes first: it takes the replica offline, so that nothing below is acknowledged any more.
         if let Some(error) = self.mailbox.take_failure()
@@ -207,6 +209,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Handles Readys until Raft has no more, or one has to wait.
+    #[inline(never)]
     pub(crate) fn handle_readys(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         while inner.takes_input() {
             self.start_read_index(inner);
@@ -453,6 +456,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Publishes the newest committed view and sends the replies that waited for it.
+    #[inline(never)]
     pub(crate) fn publish(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if inner.offline.is_some() {
             return;

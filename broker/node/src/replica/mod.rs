@@ -3,6 +3,9 @@
 //! Requests, messages and ticks go through [`Replica::locked_step`], whose file describes the order of its parts. A
 //! panic inside takes only this replica offline. Raft reports fatal errors by panics.
 //!
+//! The large parts of a step are `#[inline(never)]`. Other crates then call this crate's copy of that generic code,
+//! instead of compiling their own.
+//!
 //! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
 mod backlog;

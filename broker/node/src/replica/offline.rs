@@ -49,6 +49,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Stops this replica permanently, and rejects everything that waits for it.
+    #[inline(never)]
     pub(crate) fn go_offline(&self, inner: &mut Inner<M>, rejection: ReplicaError, outbox: &mut dyn Outbox) {
         self.is_offline.store(true, Ordering::Release);
         // The view goes first, so that the fetches which are woken below find that the replica no longer serves.

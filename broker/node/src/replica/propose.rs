@@ -98,6 +98,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Runs everything in the machine that is due by now.
+    #[inline(never)]
     pub(crate) fn expire_machine(&self, inner: &mut Inner<M>, clock: Clock, outbox: &mut dyn Outbox) {
         self.begin_term_if_elected(inner, clock, outbox);
         let mut outcome = std::mem::take(&mut inner.outcome);
@@ -141,6 +142,7 @@ impl<M: Machine> Replica<M> {
 
     /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a batch
     /// may be written later.
+    #[inline(never)]
     fn append_and_reply(
         &self,
         inner: &mut Inner<M>,
@@ -287,6 +289,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Rolls the active segment if it is full or too old. A roll is an entry like any other. Returns whether it rolled.
+    #[inline(never)]
     fn roll_if_due(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {
         let log = &inner.raw.store().log;
         if !log.active_segment_has_records() {
@@ -311,6 +314,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Tells the machine once per term that it leads, after the first entry of this term is committed.
+    #[inline(never)]
     pub(crate) fn begin_term_if_elected(&self, inner: &mut Inner<M>, clock: Clock, outbox: &mut dyn Outbox) {
         if !inner.is_newly_elected() {
             return;

@@ -71,6 +71,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Runs everything that is due by now in Raft and in the machine.
+    #[inline(never)]
     pub(crate) fn tick(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, outbox| {
             // The deadline that woke this replica is no longer registered.
