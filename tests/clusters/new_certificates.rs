@@ -65,8 +65,7 @@ fn create_topic(cluster: &Cluster) {
     cluster.wait_until_healthy(HEALTHY_WITHIN);
 }
 
-fn start() -> (Cluster, Directories) {
-    let mut cluster = Cluster::prepare(SETUP);
+fn start(mut cluster: Cluster) -> (Cluster, Directories) {
     let dir = tempfile::tempdir().expect("a directory");
     let all = Directories { ca: TestCa::create(), dir, hosts: hosts(&cluster) };
     for node in 0..NODES {
@@ -89,7 +88,7 @@ fn wait_for(cluster: &Cluster, node: usize, text: &str) {
 #[test]
 #[ignore = "needs ten seconds or more"]
 fn unusable_files_leave_the_old_certificate_in_use() {
-    let (mut cluster, all) = start();
+    let (mut cluster, all) = start(Cluster::prepare(SETUP));
     let of_node = |node, name: &str| all.of_node(node).join(name);
     let certificate = fs::read_to_string(of_node(0, "tls.crt")).expect("reads");
     fs::write(of_node(0, "tls.crt"), &certificate[..certificate.len() / 2]).expect("writes");
@@ -117,7 +116,7 @@ fn unusable_files_leave_the_old_certificate_in_use() {
 #[test]
 #[ignore = "needs ten seconds or more"]
 fn a_cluster_goes_on_when_its_certificates_have_expired() {
-    let (mut cluster, all) = start();
+    let (mut cluster, all) = start(Cluster::prepare(SETUP));
     let (runtime, bootstrap) = (Runtime::new().expect("a runtime"), cluster.bootstrap());
     let load = Load::start(&runtime, &bootstrap, "load", Some(Tls::directory(all.of_operator())));
     load.continues();
@@ -146,14 +145,14 @@ fn a_cluster_goes_on_when_its_certificates_have_expired() {
 #[test]
 #[ignore = "needs libfaketime"]
 fn a_clock_that_jumps_a_year_stops_no_running_node() {
-    let (mut cluster, all) = start();
-    cluster.operate(&["topic", "alter", TOPIC, "--set", "retention.ms=-1"]);
+    let mut cluster = Cluster::prepare(SETUP);
     let clocks: Vec<Clock> = (0..NODES).map(|_| Clock::create()).collect();
+    // From the first start. After a restart, leaders would move, and need connections that a wrong clock does not allow.
     for (node, clock) in clocks.iter().enumerate() {
         cluster.set_program(node, &clock.program());
-        cluster.restart(node);
-        cluster.wait_until_healthy(HEALTHY_WITHIN);
     }
+    let (mut cluster, all) = start(cluster);
+    cluster.operate(&["topic", "alter", TOPIC, "--set", "retention.ms=-1"]);
     let (runtime, bootstrap) = (Runtime::new().expect("a runtime"), cluster.bootstrap());
     let load = Load::start(&runtime, &bootstrap, "load", Some(Tls::directory(all.of_operator())));
     load.continues();

@@ -46,7 +46,9 @@ impl Load {
             while !stop.load(Ordering::Relaxed) {
                 pace.tick().await;
                 let value = format!("{name}-{}", count.load(Ordering::Relaxed));
-                producer.send(Record::new(TOPIC).value(value)).await.map_err(|error| error.to_string())?;
+                // The key spreads the records, so the client is connected to every leader.
+                let record = Record::new(TOPIC).key(value.clone()).value(value);
+                producer.send(record).await.map_err(|error| error.to_string())?;
                 count.fetch_add(1, Ordering::Relaxed);
             }
             Ok(())
