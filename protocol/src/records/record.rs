@@ -41,27 +41,31 @@ impl Record {
 
     /// Writes the record with its offset and timestamp relative to the batch.
     pub(super) fn encode(&self, offset_delta: i64, timestamp_delta: i64, out: &mut BytesMut) {
-        let mut body = BytesMut::with_capacity(self.key_len().saturating_add(self.value_len()).saturating_add(16));
-        body.put_u8(0);
-        put_varint(&mut body, timestamp_delta);
-        put_varint(&mut body, offset_delta);
-        put_bytes(&mut body, self.key.as_ref());
-        put_bytes(&mut body, self.value.as_ref());
-        put_varint(&mut body, length(self.headers.len()));
+        let body_bytes = self.body_bytes(offset_delta, timestamp_delta);
+        out.reserve(body_bytes.saturating_add(varint_bytes(length(body_bytes))));
+
+        put_varint(out, length(body_bytes));
+        out.put_u8(0);
+        put_varint(out, timestamp_delta);
+        put_varint(out, offset_delta);
+        put_bytes(out, self.key.as_ref());
+        put_bytes(out, self.value.as_ref());
+        put_varint(out, length(self.headers.len()));
         for header in &self.headers {
-            put_bytes(&mut body, Some(&header.key));
-            put_bytes(&mut body, header.value.as_ref());
+            put_bytes(out, Some(&header.key));
+            put_bytes(out, header.value.as_ref());
         }
-        put_varint(out, length(body.len()));
-        out.put_slice(&body);
     }
 
-    fn key_len(&self) -> usize {
-        self.key.as_ref().map_or(0, Bytes::len)
-    }
-
-    fn value_len(&self) -> usize {
-        self.value.as_ref().map_or(0, Bytes::len)
+    /// Returns the size of the encoded record after its length.
+    fn body_bytes(&self, offset_delta: i64, timestamp_delta: i64) -> usize {
+        let mut bytes = 1 + varint_bytes(timestamp_delta) + varint_bytes(offset_delta);
+        bytes += field_bytes(self.key.as_ref()) + field_bytes(self.value.as_ref());
+        bytes += varint_bytes(length(self.headers.len()));
+        for header in &self.headers {
+            bytes += field_bytes(Some(&header.key)) + field_bytes(header.value.as_ref());
+        }
+        bytes
     }
 }
 
@@ -193,6 +197,14 @@ pub(super) fn put_varint(out: &mut BytesMut, value: i64) {
         value >>= 7;
     }
     out.put_u8(value.to_le_bytes()[0]);
+}
+
+/// Returns how many bytes [`put_bytes`] writes.
+fn field_bytes(bytes: Option<&Bytes>) -> usize {
+    match bytes {
+        None => varint_bytes(-1),
+        Some(bytes) => varint_bytes(length(bytes.len())) + bytes.len(),
+    }
 }
 
 fn put_bytes(out: &mut BytesMut, bytes: Option<&Bytes>) {
