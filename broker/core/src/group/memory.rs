@@ -1,6 +1,9 @@
 //! Estimates the memory of groups, and decides who waits while it is short. Nothing of a group is safe to forget early.
 
+use std::collections::BTreeMap;
+
 use highwater_protocol::coordinator_record::GroupMetadataValue;
+use highwater_protocol::coordinator_record::group_metadata_value::MemberMetadata;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::OffsetCommitRequest;
 
@@ -25,11 +28,30 @@ pub(super) const ID_COPIES: usize = 3;
 /// Clients repeat a request after this error, at the same coordinator.
 const WAIT: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 
+/// The memory of live classic groups beyond the estimate for their last generations: members that wait for the next one, and
+/// metadata for protocols that were not selected.
+#[derive(Default)]
+pub(super) struct UnrecordedMembers {
+    bytes_by_group: BTreeMap<String, usize>,
+    total_bytes: usize,
+}
+
+impl UnrecordedMembers {
+    fn set(&mut self, id: &str, bytes: usize) {
+        self.total_bytes -= self.bytes_by_group.remove(id).unwrap_or(0);
+        if bytes > 0 {
+            self.bytes_by_group.insert(id.to_owned(), bytes);
+            self.total_bytes += bytes;
+        }
+    }
+}
+
 impl GroupMachine {
     pub(super) fn estimated_bytes(&self) -> usize {
         // A follower lacks the classic groups, but needs the room for them once it leads.
         let groups = self.groups.len().max(self.offsets.group_count()).max(self.generations.len());
-        groups * GROUP_BYTES + self.membership_bytes + self.offsets.bytes() + self.queues.bytes()
+        let member_bytes = self.membership_bytes + self.soft.unrecorded.total_bytes;
+        groups * GROUP_BYTES + member_bytes + self.offsets.bytes() + self.queues.bytes()
     }
 
     /// Runs `fold`, and counts what it changes in the members of a group.
@@ -37,6 +59,24 @@ impl GroupMachine {
         let before = self.membership_bytes_of(&id);
         fold(self, id.clone());
         self.membership_bytes = (self.membership_bytes + self.membership_bytes_of(&id)).saturating_sub(before);
+        self.count_unrecorded(&id);
+    }
+
+    /// Counts what the live members of a classic group have beyond its last generation.
+    pub(super) fn count_unrecorded(&mut self, id: &str) {
+        let Some(Group::Classic(group)) = self.groups.get(id) else { return self.soft.unrecorded.set(id, 0) };
+        let live_bytes: usize = group.members().map(|(_, member)| MEMBER_BYTES + member.payload_bytes()).sum();
+
+        let mut recorded_bytes = 0;
+        for member in self.recorded_members(id) {
+            recorded_bytes += MEMBER_BYTES + member.subscription.len() + member.assignment.len();
+        }
+        self.soft.unrecorded.set(id, live_bytes.saturating_sub(recorded_bytes));
+    }
+
+    /// Returns the members of the last generation of a classic group.
+    pub(super) fn recorded_members(&self, id: &str) -> &[MemberMetadata] {
+        self.generations.get(id).map_or(&[], |generation| &generation.members)
     }
 
     /// Rejects a member that joins, if it or its group has to wait for memory.

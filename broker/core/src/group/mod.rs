@@ -48,6 +48,7 @@ use self::classic::ClassicGroup;
 pub use self::classic::Join;
 use self::consumer::{ConsumerGroup, ConsumerSoftState};
 pub use self::consumer::{ConsumerHeartbeat, compile as compile_regex};
+use self::memory::UnrecordedMembers;
 use self::offsets::Offsets;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
 pub use self::place::partition_of;
@@ -157,6 +158,7 @@ pub struct GroupMachine {
 #[derive(Default)]
 struct GroupSoftState {
     deadlines: Deadlines,
+    unrecorded: UnrecordedMembers,
     /// The type change that the current decision records.
     type_change: Option<(String, TypeChange)>,
     next_offset_expiry: Option<Monotonic>,
@@ -607,7 +609,10 @@ impl GroupMachine {
         }
     }
 
+    /// Updates the deadline and the memory estimate of a group whose members may have changed.
     fn schedule(&mut self, id: &str) {
+        self.count_unrecorded(id);
+
         let share = self.soft.shares.get(id).and_then(ShareSoftState::deadline);
         let other = self.groups.get(id).and_then(Group::deadline);
         self.soft.deadlines.set(id, share.into_iter().chain(other).min());

@@ -104,6 +104,12 @@ impl ClassicMember {
         self.protocols.iter().find(|own| own.name == protocol).map(|own| &own.metadata)
     }
 
+    /// Returns the size of its metadata for all protocols, and of its assignment.
+    pub(in crate::group) fn payload_bytes(&self) -> usize {
+        let metadata_bytes: usize = self.protocols.iter().map(|protocol| protocol.metadata.len()).sum();
+        metadata_bytes + self.assignment.len()
+    }
+
     /// Returns when the member counts as dead. A member with a waiting request does not time out, unless it is new.
     pub(in crate::group) fn deadline(&self) -> Option<Monotonic> {
         let waits = self.pending_sync.is_some() || (self.pending_join.is_some() && !self.is_new);
