@@ -9,11 +9,14 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{self, concatenated};
 use highwater_protocol::message::create_acls_request::AclCreation;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
+use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::produce_request::PartitionProduceData;
+use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteGroupsRequest, DescribeAclsRequest,
-    FetchRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
+    FetchRequest, JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
+    SyncGroupRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -622,4 +625,87 @@ fn a_list_of_acls_that_does_not_fit_is_rejected() {
     set_limit(&node, TOO_FEW_BYTES);
     let message = wire.call(&request, 1).expect("answers").error_message.unwrap_or_default();
     assert!(message.contains("filter them by resource or principal"), "{message}");
+}
+
+/// Starts a node whose coordinator of the group `classic` is ready.
+fn start_coordinator(rebalance_delay_ms: &str) -> TestNode {
+    let node = start_with(&[("group.initial.rebalance.delay.ms", rebalance_delay_ms)]);
+    node.ok(&["group", "reset", "classic", "-t", "t", "--to", "start", "--yes"], "");
+    node
+}
+
+fn join_classic(wire: &mut Wire, metadata_bytes: usize) -> JoinGroupResponse {
+    let protocol = JoinGroupRequestProtocol { name: "p".to_owned(), metadata: vec![1; metadata_bytes].into() };
+    let request = JoinGroupRequest {
+        group_id: "classic".to_owned(),
+        session_timeout_ms: 120_000,
+        rebalance_timeout_ms: 60_000,
+        protocol_type: "app".to_owned(),
+        protocols: vec![protocol],
+        ..Default::default()
+    };
+    wire.call(&request, 2).expect("answers")
+}
+
+/// Syncs with an assignment for the member itself, and returns the error code.
+fn sync_classic(wire: &mut Wire, joined: &JoinGroupResponse, assignment_bytes: usize) -> i16 {
+    let assignment = vec![1; assignment_bytes].into();
+    let request = SyncGroupRequest {
+        group_id: "classic".to_owned(),
+        generation_id: joined.generation_id,
+        member_id: joined.member_id.clone(),
+        assignments: vec![SyncGroupRequestAssignment { member_id: joined.member_id.clone(), assignment }],
+        ..Default::default()
+    };
+    wire.call(&request, 1).expect("answers").error_code
+}
+
+/// Lets members join one group together. Returns the error code of each join.
+fn join_together(node: &TestNode, members: usize, metadata_bytes: usize) -> Vec<i16> {
+    let wires: Vec<Wire> = (0..members).map(|_| node.connect()).collect();
+    let run_member = |mut wire: Wire| {
+        let joined = join_classic(&mut wire, metadata_bytes);
+        if joined.error_code == 0 {
+            wait::until("the member has its assignment", WITHIN, || sync_classic(&mut wire, &joined, 0) == 0);
+        }
+        joined.error_code
+    };
+    std::thread::scope(|threads| {
+        let running: Vec<_> = wires.into_iter().map(|wire| threads.spawn(move || run_member(wire))).collect();
+        running.into_iter().map(|thread| thread.join().expect("ends")).collect()
+    })
+}
+
+/// 110 members with 900 kB of metadata each got the node killed when it wrote the record of their group.
+#[test]
+#[ignore = "needs root"]
+fn a_classic_group_stops_growing_while_its_record_fits() {
+    let node = start_coordinator("3000");
+    let mut codes = join_together(&node, 110, 900_000);
+    codes.sort_unstable();
+    codes.dedup();
+    assert_eq!(codes, [0, ErrorCode::CoordinatorNotAvailable.number()]);
+
+    assert!(node.process.wait_for_log("the members of a large group", WITHIN).is_some());
+    assert!(health(&node).contains("turned down a request or batch"));
+    check_peak(&node);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_classic_group_whose_record_fits_is_not_restricted() {
+    let node = start_coordinator("3000");
+    assert_eq!(join_together(&node, 150, 100_000), [0; 150]);
+    assert_eq!(health(&node).trim(), "healthy");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn the_assignment_of_a_classic_group_waits_if_its_record_does_not_fit() {
+    let node = start_coordinator("0");
+    let mut wire = node.connect();
+    let joined = join_classic(&mut wire, 10);
+    assert_eq!(sync_classic(&mut wire, &joined, 70 << 20), ErrorCode::CoordinatorNotAvailable.number());
+    assert_eq!(sync_classic(&mut wire, &joined, 20 << 20), 0);
+    check_peak(&node);
 }

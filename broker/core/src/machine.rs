@@ -177,6 +177,11 @@ pub trait Machine: Default + Send + 'static {
     fn state_bytes(&self) -> usize {
         0
     }
+    /// Estimates the memory that a request needs on each replica, if that can be far more than its own size. The leader rejects the
+    /// request without deciding it unless this much is free.
+    fn working_bytes(&self, _request: &Self::Request) -> usize {
+        0
+    }
     /// Returns the view as of the last folded entry.
     fn view(&self) -> Self::View;
     /// Writes a snapshot of the folded state.

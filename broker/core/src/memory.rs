@@ -33,6 +33,12 @@ pub struct MemoryUse {
 }
 
 impl MemoryUse {
+    /// Returns the least use of a node that reports this result of [`Self::free_for_state`].
+    pub fn with_free_for_state(limit_bytes: usize, free_bytes: usize) -> Self {
+        let unused = Self { limit_bytes, used_bytes: 0 };
+        Self { limit_bytes, used_bytes: unused.free_for_state().saturating_sub(free_bytes) }
+    }
+
     /// Whether more than half of the limit is in use.
     pub fn is_above_half(self) -> bool {
         self.used_bytes > self.limit_bytes / 2

@@ -34,6 +34,9 @@ pub enum ReplicaError {
         /// Bytes that have to be free.
         floor: u64,
     },
+    /// The request needs more memory than is free on the node of a replica. It may fit later.
+    #[error("a node lacks the memory for this request: try again, or give the node more memory")]
+    NoMemory,
     /// The node is stopping, or the partition is being deleted.
     #[error("the partition is closing")]
     Closing,

@@ -26,6 +26,7 @@ mod offset_expiry;
 mod offsets;
 mod pending_offsets;
 mod place;
+mod record_memory;
 mod records;
 mod report;
 mod request;
@@ -417,6 +418,10 @@ impl Machine for GroupMachine {
 
     fn state_bytes(&self) -> usize {
         self.estimated_bytes()
+    }
+
+    fn working_bytes(&self, request: &Request) -> usize {
+        self.record_working_bytes(request)
     }
 
     fn view(&self) -> View {

@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use highwater_core::controller::FreeMemory;
 use highwater_core::delayed_budget::DelayedBudget;
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
-use parking_lot::RwLock;
+use highwater_protocol::ids::Monotonic;
+use parking_lot::{Mutex, RwLock};
 
-use crate::limits::REPLICA_BYTES;
+use crate::limits::{REPLICA_BYTES, STATE_MEMORY_LOG_MS};
 use crate::peer::reports::MemoryReport;
 
 /// The memory that a kind of state takes on a node.
@@ -32,6 +33,7 @@ pub(crate) struct StateMemory {
     peers: RwLock<BTreeMap<i32, MemoryReport>>,
     /// Whether any peer lacks room, so that a request need not take the lock to find out.
     is_any_peer_short: AtomicBool,
+    next_rejection_warning: Mutex<Monotonic>,
 }
 
 /// The last measurement of the process, and what the node held at that time. The simulator measures nothing.
@@ -64,6 +66,7 @@ impl StateMemory {
             delayed_budget: DelayedBudget::default(),
             peers: RwLock::default(),
             is_any_peer_short: AtomicBool::new(false),
+            next_rejection_warning: Mutex::new(Monotonic(0)),
         })
     }
 
@@ -114,6 +117,29 @@ impl StateMemory {
             }
         }
         room
+    }
+
+    /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
+    pub(crate) fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
+        let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
+        for (node_id, report) in self.peers.read().iter() {
+            let Some(free_bytes) = report.free_bytes else { continue };
+            let memory = MemoryUse::with_free_for_state(size(report.bytes), size(free_bytes));
+            if memory.free_for_buffers() < bytes && counts(*node_id) {
+                return Some(*node_id);
+            }
+        }
+        None
+    }
+
+    /// Whether the log may report a rejected request now. Clients repeat those many times.
+    pub(crate) fn may_log_rejection(&self, now: Monotonic) -> bool {
+        let mut next = self.next_rejection_warning.lock();
+        if now < *next {
+            return false;
+        }
+        *next = now.after_ms(STATE_MEMORY_LOG_MS);
+        true
     }
 
     /// Returns the reserve of the smallest node that is alive.

@@ -1,10 +1,46 @@
-//! Counts the state of a machine in the node's memory.
+//! Counts the state of a machine in the node's memory, and reserves memory for requests that need much of it.
 
 use highwater_core::machine::Machine;
 use highwater_core::memory::MemoryRoom;
+use highwater_protocol::ids::Monotonic;
+use highwater_protocol::records::memory::{ReservedMemory, UNRESERVED_BYTES, reserve};
 
 use crate::base::ids::node_of;
-use crate::replica::Inner;
+use crate::error::ReplicaError;
+use crate::replica::{Inner, Replica};
+
+impl<M: Machine> Replica<M> {
+    /// Reserves the working memory of a request. Followers cannot reject its entry, so their nodes must have as much.
+    pub(super) fn reserve_memory(
+        &self,
+        inner: &Inner<M>,
+        request: &M::Request,
+        now: Monotonic,
+    ) -> Result<ReservedMemory, ReplicaError> {
+        let bytes = inner.machine.working_bytes(request);
+        if bytes <= UNRESERVED_BYTES {
+            return Ok(ReservedMemory::default());
+        }
+
+        let memory = &self.context().memory;
+        let short_node = match reserve(bytes) {
+            Ok(reserved) => match memory.peer_without_room(bytes, |node_id| inner.has_replica_on(node_id)) {
+                Some(node_id) => node_id,
+                None => return Ok(reserved),
+            },
+            Err(_) => node_of(self.raft_id()),
+        };
+        if memory.may_log_rejection(now) {
+            tracing::warn!(
+                replica = %self.key(),
+                node = short_node,
+                needed_bytes = bytes,
+                "a node lacks the memory to store the members of a large group, so they have to wait; give it more memory"
+            );
+        }
+        Err(ReplicaError::NoMemory)
+    }
+}
 
 impl<M: Machine> Inner<M> {
     pub(super) fn count_state(&mut self) {
@@ -16,6 +52,10 @@ impl<M: Machine> Inner<M> {
     /// Returns the least room for more state on the nodes of all replicas.
     pub(super) fn memory_room(&self) -> MemoryRoom {
         let Some(account) = &self.state_account else { return MemoryRoom::Enough };
-        account.room(|node_id| self.raw.raft.prs().iter().any(|(raft_id, _)| node_of(*raft_id) == node_id))
+        account.room(|node_id| self.has_replica_on(node_id))
+    }
+
+    fn has_replica_on(&self, node_id: i32) -> bool {
+        self.raw.raft.prs().iter().any(|(raft_id, _)| node_of(*raft_id) == node_id)
     }
 }

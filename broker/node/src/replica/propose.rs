@@ -68,6 +68,14 @@ impl<M: Machine> Replica<M> {
                 inner.replies.reject(token, rejection, outbox);
                 return reply;
             }
+            let _reserved = match replica.reserve_memory(inner, &request, clock.now) {
+                Ok(reserved) => reserved,
+                Err(rejection) => {
+                    inner.replies.reject(token, rejection, outbox);
+                    return reply;
+                }
+            };
+
             let mut outcome = std::mem::take(&mut inner.outcome);
             let (config, cluster) = inner.environment();
             let leading = inner.leading(clock, &config, &cluster);

@@ -167,6 +167,19 @@ impl ClassicGroup {
         self.generation
     }
 
+    /// Finds a member by its instance id if it has one, and otherwise by its member id.
+    pub(super) fn find_member(&self, id: &str, instance: Option<&str>) -> Option<&ClassicMember> {
+        match instance {
+            Some(instance) => self.members.get(self.static_members.get(instance)?),
+            None => self.members.get(id),
+        }
+    }
+
+    /// Whether the SyncGroup of this member completes the rebalance.
+    pub(super) fn awaits_assignment_from(&self, id: &str) -> bool {
+        self.state == ClassicState::CompletingRebalance && self.leader.as_deref() == Some(id)
+    }
+
     /// Tells all waiting members to join again, because the group is being replaced.
     pub(super) fn reject_waiting_members(&mut self, out: &mut Decision) {
         for (id, member) in &mut self.members {
@@ -220,8 +233,6 @@ impl ClassicGroup {
         }
 
         let id = request.member_id;
-        let is_stable = self.state == ClassicState::Stable;
-        let is_leader = self.leader.as_deref() == Some(&*id);
         if let Some(member) = self.members.get_mut(&id) {
             member.has_synced = true;
             if let Some(former) = member.pending_sync.replace(token) {
@@ -229,7 +240,7 @@ impl ClassicGroup {
             }
         }
 
-        if !is_stable && is_leader {
+        if self.awaits_assignment_from(&id) {
             for member in self.members.values_mut() {
                 member.assignment = Bytes::new();
             }

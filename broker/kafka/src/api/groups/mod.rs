@@ -74,9 +74,10 @@ pub(super) fn submit_to<M: Machine>(
 pub(super) async fn coordinator_reply<R>(waiting: Result<highwater_node::Reply<R>, ErrorCode>) -> Result<R, ErrorCode> {
     waiting?.await.map_err(|refusal| match refusal {
         ReplicaError::NotLeader { .. } | ReplicaError::Closing => ErrorCode::NotCoordinator,
-        ReplicaError::Offline { .. } | ReplicaError::DiskFull { .. } | ReplicaError::JournalFull => {
-            ErrorCode::CoordinatorNotAvailable
-        }
+        ReplicaError::Offline { .. }
+        | ReplicaError::DiskFull { .. }
+        | ReplicaError::JournalFull
+        | ReplicaError::NoMemory => ErrorCode::CoordinatorNotAvailable,
     })
 }
 

@@ -13,9 +13,10 @@ pub(crate) const NO_TRANSACTIONS: &str =
 pub(crate) fn replica_error_code(rejection: &ReplicaError) -> ErrorCode {
     match rejection {
         ReplicaError::NotLeader { .. } | ReplicaError::Closing => ErrorCode::NotLeaderOrFollower,
-        ReplicaError::Offline { .. } | ReplicaError::DiskFull { .. } | ReplicaError::JournalFull => {
-            ErrorCode::KafkaStorageError
-        }
+        ReplicaError::Offline { .. }
+        | ReplicaError::DiskFull { .. }
+        | ReplicaError::JournalFull
+        | ReplicaError::NoMemory => ErrorCode::KafkaStorageError,
     }
 }
 
@@ -28,9 +29,10 @@ pub(crate) fn not_serving_code(partition: &dyn Partition) -> ErrorCode {
 pub(crate) fn controller_error_code(rejection: &ReplicaError) -> ErrorCode {
     match rejection {
         ReplicaError::NotLeader { .. } | ReplicaError::Closing => ErrorCode::NotController,
-        ReplicaError::Offline { .. } | ReplicaError::DiskFull { .. } | ReplicaError::JournalFull => {
-            ErrorCode::KafkaStorageError
-        }
+        ReplicaError::Offline { .. }
+        | ReplicaError::DiskFull { .. }
+        | ReplicaError::JournalFull
+        | ReplicaError::NoMemory => ErrorCode::KafkaStorageError,
     }
 }
 
