@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset, Timestamp};
-use highwater_protocol::records::batch;
+use highwater_protocol::records::{batch, memory};
 use parking_lot::{Mutex, RwLock};
 
 use crate::cursor::Cursor;
@@ -24,7 +24,7 @@ use crate::disk::{DiskFile, remove_if_there};
 use crate::entry::{
     COMMON_HEADER, CommonHeader, Frame, FrameKind, INTERNAL_HEADER, INTERNAL_MAGIC, parse, parse_header,
 };
-use crate::error::{Context, StorageError};
+use crate::error::{Context, StorageError, if_readable};
 use crate::index::cache::IndexSlot;
 use crate::index::file::{IndexFile, Summary};
 use crate::index::row::{InternalFrame, Row};
@@ -89,16 +89,9 @@ pub(crate) struct FrameAt<'a> {
     pub(crate) total: usize,
     pub(crate) frame: Frame<'a>,
     pub(crate) next: Cursor,
-    /// The buffer of a frame that was too large to share one with its neighbours.
-    own_buffer: Option<&'a Bytes>,
 }
 
 impl FrameAt<'_> {
-    /// Returns the bytes that the walk has shown of this frame. A large frame is not copied.
-    pub(crate) fn owned(&self, shown: &[u8]) -> Bytes {
-        self.own_buffer.map_or_else(|| Bytes::copy_from_slice(shown), Bytes::clone)
-    }
-
     /// Where the next frame begins.
     pub(crate) fn end(&self) -> u64 {
         self.position + self.total as u64
@@ -339,6 +332,20 @@ impl Segment {
         Ok(Bytes::from(bytes))
     }
 
+    /// Returns the checked bytes of a frame, of which a walk has shown this much. Fails if a large one does not fit into the free
+    /// memory.
+    pub(crate) fn whole_frame(&self, found: &FrameAt<'_>, shown: &[u8]) -> Result<Bytes, StorageError> {
+        let bytes = if shown.len() == found.total {
+            Bytes::copy_from_slice(shown)
+        } else {
+            // Once the buffer is filled, it is measured.
+            let _reserved = if_readable(memory::reserve(found.total))?;
+            self.read(found.position, found.total)?
+        };
+        parse(&bytes).map_err(|error| StorageError::frame(&self.path, found.position, &error))?;
+        Ok(bytes)
+    }
+
     /// Reads frame headers until `visit` returns `false` or `end` is reached. Each frame has to continue where the
     /// previous one ends. Internal frames and transaction markers are read whole and checked; so are all frames from
     /// `checked_from` on.
@@ -377,8 +384,7 @@ impl Segment {
             let is_checked = common.magic == INTERNAL_MAGIC || at >= checked_from || batch::is_control(here);
             let needs_own_buffer = is_checked && here.len() < common.total;
             let own_buffer = if needs_own_buffer { Some(self.read(at, common.total)?) } else { None };
-            let own_buffer = own_buffer.as_ref();
-            let shown = match own_buffer {
+            let shown = match &own_buffer {
                 Some(whole) => &whole[..],
                 None => here.get(..common.total.min(here.len())).unwrap_or_default(),
             };
@@ -390,7 +396,7 @@ impl Segment {
             };
             let behind = follow(&next, &common, &frame).map_err(|reason| corrupt(at, reason))?;
             next = behind;
-            if !visit(FrameAt { position: at, id, total: common.total, frame, next: behind, own_buffer }, shown)? {
+            if !visit(FrameAt { position: at, id, total: common.total, frame, next: behind }, shown)? {
                 return Ok(());
             }
         }

@@ -39,7 +39,7 @@ use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
 use crate::log::LogHandle;
-use crate::reader::{visit_aborted, whole_batch};
+use crate::reader::visit_aborted;
 use crate::segment::Segment;
 pub use crate::shared_log::UnreadBatch;
 use crate::shared_log::{LastPass, Progress, SharedLog};
@@ -304,30 +304,25 @@ fn read_expired_tombstones(
     options: &CompactionOptions,
     throttle: Throttle<'_>,
 ) -> Result<(), StorageError> {
-    for segment in segments.iter().take_while(|segment| segment.base_offset < compacted_up_to) {
-        let end = segment.content.read().end;
-        segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
-            let Frame::Batch(header, _) = found.frame else { return Ok(true) };
-            if newest.is_half_full() || unread::is_behind_unread(shared, &header) {
-                return Ok(false);
-            }
-            if !header.has_delete_horizon() || header.base_timestamp > options.now.0 {
-                throttle(HEADER_BYTES as u64)?;
-                return Ok(true);
-            }
+    let clean_count = segments.partition_point(|segment| segment.base_offset < compacted_up_to);
+    let has_expired = |header: &BatchHeader| {
+        header.has_delete_horizon()
+            && header.base_timestamp <= options.now.0
+            && !unread::is_behind_unread(shared, header)
+    };
 
-            throttle(found.total as u64)?;
-            let batch = whole_batch(segment, found.position, &header)?;
-            read_batch(shared, &header, &batch.bytes, options, |record| {
-                if let Some(key) = record.key.filter(|_| record.is_tombstone && record.offset < compacted_up_to.0) {
-                    newest.put(&key, record.offset);
-                }
-                !newest.is_half_full()
-            });
-            Ok(true)
-        })?;
-    }
-    Ok(())
+    visit_records(shared, &segments[..clean_count], options, throttle, has_expired, |record| {
+        if newest.is_half_full() {
+            return false;
+        }
+        if let Some(key) = record.key
+            && record.is_tombstone
+            && record.offset < compacted_up_to.0
+        {
+            newest.put(&key, record.offset);
+        }
+        true
+    })
 }
 
 /// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map, which
@@ -340,54 +335,65 @@ fn read_keys(
     options: &CompactionOptions,
     throttle: Throttle<'_>,
 ) -> Result<Offset, StorageError> {
-    let mut until = compacted_up_to;
-    for segment in segments.iter().filter(|segment| segment.content.read().next_offset > compacted_up_to) {
-        let aborted = AbortedRecords::of(shared, segment)?;
-        let end = segment.content.read().end;
-        let mut full_at = None;
-        segment.walk(segment.start(), end, 0, &mut |found, shown| {
-            throttle(found.total as u64)?;
-            if let Frame::Batch(header, _) = found.frame
-                && !header.is_control()
-                && header.next_offset() > compacted_up_to
-            {
-                let mut is_aborted = aborted.contain(&header);
-                if planted!(AbortedKeysCount) {
-                    is_aborted = false;
-                }
-                if !is_aborted {
-                    read_batch(shared, &header, shown, options, |record| {
-                        if let Some(key) = record.key.filter(|_| record.offset >= compacted_up_to.0)
-                            && !newest.put(&key, record.offset)
-                        {
-                            full_at = Some(Offset(record.offset));
-                        }
-                        full_at.is_none()
-                    });
-                }
-            }
-            until = until.max(full_at.unwrap_or(found.next.offset));
-            Ok(full_at.is_none())
-        })?;
-        if full_at.is_some() {
-            break;
+    let clean_count = segments.partition_point(|segment| segment.content.read().next_offset <= compacted_up_to);
+    let is_new = |header: &BatchHeader| header.next_offset() > compacted_up_to;
+
+    let mut until = end_of(segments).max(compacted_up_to);
+    visit_records(shared, &segments[clean_count..], options, throttle, is_new, |record| {
+        let Some(key) = record.key else { return true };
+        if record.offset < compacted_up_to.0 {
+            return true;
         }
-    }
+        let has_room = newest.put(&key, record.offset);
+        if !has_room {
+            until = Offset(record.offset);
+        }
+        has_room
+    })?;
     Ok(until)
 }
 
-/// Visits the records of a whole batch, as far as they can be read.
-fn read_batch(
+/// Visits the records of the wanted batches until `visit` returns `false`. Skips markers and aborted records, and notes a batch
+/// whose records cannot be read.
+fn visit_records(
     shared: &SharedLog,
-    header: &BatchHeader,
-    batch: &[u8],
+    segments: &[Arc<Segment>],
     options: &CompactionOptions,
-    visit: impl FnMut(KeyedRecord<KeyHash>) -> bool,
-) {
-    let payload = batch.get(HEADER_BYTES..).unwrap_or_default();
-    if let Err(error) = visit_keys(header, payload, options.inflated_bytes, visit) {
-        unread::note(shared, header, error, options);
+    throttle: Throttle<'_>,
+    is_wanted: impl Fn(&BatchHeader) -> bool,
+    mut visit: impl FnMut(KeyedRecord<KeyHash>) -> bool,
+) -> Result<(), StorageError> {
+    let mut goes_on = true;
+    for segment in segments {
+        let aborted = AbortedRecords::of(shared, segment)?;
+        let end = segment.content.read().end;
+        segment.walk(segment.start(), end, u64::MAX, &mut |found, shown| {
+            let Frame::Batch(header, _) = found.frame else { return Ok(true) };
+            let mut is_aborted = aborted.contain(&header);
+            if planted!(AbortedKeysCount) {
+                is_aborted = false;
+            }
+            if header.is_control() || is_aborted || !is_wanted(&header) {
+                throttle(HEADER_BYTES as u64)?;
+                return Ok(true);
+            }
+
+            throttle(found.total as u64)?;
+            let batch = segment.whole_frame(&found, shown)?;
+            let visited = visit_keys(&header, &batch[HEADER_BYTES..], options.inflated_bytes, |record| {
+                goes_on = visit(record);
+                goes_on
+            });
+            if let Err(error) = visited {
+                unread::note(shared, &header, error, options);
+            }
+            Ok(goes_on)
+        })?;
+        if !goes_on {
+            break;
+        }
     }
+    Ok(())
 }
 
 /// The aborted transactions with records in one segment.

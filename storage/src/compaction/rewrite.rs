@@ -175,11 +175,11 @@ impl SegmentRewrite {
         let is_first = self.old_segments.is_empty();
         self.is_changed |= !is_first;
         let end = old.content.read().end;
-        let walked = old.walk(old.start(), end, 0, &mut |found, shown| {
+        let walked = old.walk(old.start(), end, u64::MAX, &mut |found, shown| {
             throttle(found.total as u64)?;
             // The first frame of a file carries its format version and index.
             let opens_file = is_first && found.position == 0;
-            let whole = found.owned(shown);
+            let whole = old.whole_frame(&found, shown)?;
             let left = if opens_file { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
             self.is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));
             let kept = match left {
@@ -340,9 +340,9 @@ pub(super) fn rewritten_bytes(
     let mut is_changed = false;
     let mut gap_term = None;
     let end = segment.content.read().end;
-    segment.walk(segment.start(), end, 0, &mut |found, shown| {
+    segment.walk(segment.start(), end, u64::MAX, &mut |found, shown| {
         throttle(found.total as u64)?;
-        let whole = found.owned(shown);
+        let whole = segment.whole_frame(&found, shown)?;
         let left =
             if found.position == 0 { Filtered::Unchanged } else { rules.filter_frame(found.frame, &whole, aborted) };
         is_changed |= left != Filtered::Unchanged && matches!(found.frame, Frame::Batch(..));

@@ -23,9 +23,9 @@ impl LogHandle {
 
         let mut has_any = false;
         let end = segment.content.read().end;
-        segment.walk(segment.start(), end, 0, &mut |found, shown| {
+        segment.walk(segment.start(), end, u64::MAX, &mut |found, shown| {
             let Frame::Batch(header, _) = found.frame else { return Ok(true) };
-            let batch = Batch { header, bytes: found.owned(shown) };
+            let batch = Batch { header, bytes: segment.whole_frame(&found, shown)? };
             has_any = trim_batch(&batch, log_start) != Filtered::Unchanged;
             Ok(false)
         })?;

@@ -3,7 +3,7 @@
 //! Passes go on behind it. But the progress on the disk stops at it, so the first pass after a start finds it again.
 
 use highwater_protocol::ids::Offset;
-use highwater_protocol::records::batch::{BatchHeader, RecordsError};
+use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError};
 use highwater_protocol::records::filter::visit_keys;
 
 use super::CompactionOptions;
@@ -11,7 +11,6 @@ use super::key_map::KeyHash;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::log::LogHandle;
-use crate::reader::whole_batch;
 use crate::shared_log::{Progress, SharedLog, UnreadBatch};
 
 impl LogHandle {
@@ -68,11 +67,11 @@ fn read_again(shared: &SharedLog, offset: Offset, inflated_bytes: usize) -> Resu
 
     let mut error = None;
     let end = segment.content.read().end;
-    segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
+    segment.walk(segment.start(), end, u64::MAX, &mut |found, shown| {
         if let Frame::Batch(header, _) = found.frame
             && header.base_offset == offset.0
         {
-            let batch = whole_batch(segment, found.position, &header)?;
+            let batch = Batch { header, bytes: segment.whole_frame(&found, shown)? };
             error = visit_keys::<KeyHash>(&header, &batch.payload(), inflated_bytes, |_| true).err();
         }
         Ok(found.next.offset <= offset)

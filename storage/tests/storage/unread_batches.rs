@@ -236,3 +236,25 @@ fn a_batch_may_have_more_keys_than_the_map() {
     }
     assert_eq!(log.keys(), "d a e");
 }
+
+/// Compaction read such a batch without asking for memory.
+#[test]
+fn a_pass_fails_without_the_memory_for_an_uncompressed_batch_and_a_later_one_catches_up() {
+    let mut log = TestLog::new(LARGE_LIMIT);
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record::new(Some("ann"), Some(&"v".repeat(5 << 20)), 1));
+    log.append(builder.build().unwrap());
+
+    // The first failure comes while the keys are read. Then the batch is clean, and only the rewrite reads it.
+    for (keys, before, after) in [("bob", "ann bob", "ann bob"), ("-ann", "ann bob -ann", "bob")] {
+        log.append(batch(keys, 1));
+        HAS_MEMORY.set(false);
+        let compacted = log.log.handle().compact(&log.options(), &mut |_| Ok(()));
+        assert!(matches!(compacted, Err(StorageError::NoMemory(_))), "{compacted:?}");
+        assert_eq!(log.keys(), before);
+
+        HAS_MEMORY.set(true);
+        log.compact();
+        assert_eq!(log.keys(), after);
+    }
+}
