@@ -12,7 +12,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_services::shell::Shell;
 
-use super::FetchOptions;
+use super::options::FetchOptions;
 
 /// What may be read of a partition on this node.
 pub(super) struct ReadableView {
