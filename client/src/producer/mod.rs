@@ -370,7 +370,7 @@ impl ProducerBuilder {
                 room_bytes: self.max_buffered_bytes,
                 max_record_bytes: self.max_request_bytes,
                 max_block: self.max_block,
-                preferred_rack: self.rack.filter(|_| self.is_rack_aware),
+                preferred_rack: if self.is_rack_aware { self.rack } else { None },
                 default_topic: self.default_topic,
                 creates_topics: self.creates_topics,
             }),

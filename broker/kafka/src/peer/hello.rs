@@ -115,11 +115,12 @@ impl Hello {
             return None;
         }
 
+        // The CA may also sign for hosts that are no nodes. Only the list says which of them this node may join.
+        let trusted_address = if is_trusted { address } else { None };
         Some(Caller {
             node_id: self.node_id,
             cluster_id: Uuid::from_slice(&self.cluster_id).ok()?,
-            // The CA may also sign for hosts that are no nodes. Only the list says which of them this node may join.
-            address: address.filter(|_| is_trusted).map(|address| address.address()),
+            address: trusted_address.map(|address| address.address()),
             claimed_address: self.claimed_address.clone(),
         })
     }

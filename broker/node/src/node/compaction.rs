@@ -79,7 +79,7 @@ impl Node {
             let compacted = handle.compact(&next.bounds, throttle);
             self.compacting.lock().remove(&handle.id());
 
-            let new_unread = handle.unread_batch().filter(|_| was_all_read);
+            let new_unread = if was_all_read { handle.unread_batch() } else { None };
             if let Some(UnreadBatch { base_offset, error, .. }) = &new_unread {
                 tracing::warn!(replica = %key, offset = base_offset.0, %error, "compaction cannot read a batch, and keeps all later tombstones; see `highwater cluster health`");
             }
