@@ -594,31 +594,36 @@ fn large_offsets_wait_while_memory_is_full() {
 #[test]
 #[ignore = "needs root"]
 fn a_list_of_acls_that_does_not_fit_is_rejected() {
+    const TOPIC: i8 = 2;
+    const LITERAL: i8 = 3;
+    const READ: i8 = 3;
+    const ALLOW: i8 = 3;
+    const ANY: i8 = 1;
+
     let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     let node = start_with(&[authorizer, ("super.users", "User:ANONYMOUS")]);
     let mut wire = node.connect();
-    let (topic, literal, read, allow, any) = (2, 3, 3, 3, 1);
     for hundred in 0..20 {
         let creation = |number| AclCreation {
-            resource_type: topic,
+            resource_type: TOPIC,
             resource_name: format!("{hundred}-{number}-{}", "t".repeat(900)),
-            resource_pattern_type: literal,
+            resource_pattern_type: LITERAL,
             principal: format!("User:{}", "u".repeat(900)),
             host: "*".to_owned(),
-            operation: read,
-            permission_type: allow,
+            operation: READ,
+            permission_type: ALLOW,
         };
         let request = CreateAclsRequest { creations: (0..100).map(creation).collect() };
         assert_eq!(wire.call(&request, 1).expect("answers").results[0].error_code, 0);
     }
     let request = DescribeAclsRequest {
-        resource_type_filter: any,
+        resource_type_filter: ANY,
         resource_name_filter: None,
-        pattern_type_filter: any,
+        pattern_type_filter: ANY,
         principal_filter: None,
         host_filter: None,
-        operation: any,
-        permission_type: any,
+        operation: ANY,
+        permission_type: ANY,
     };
     assert_eq!(wire.call(&request, 1).expect("answers").resources.len(), 2000);
 

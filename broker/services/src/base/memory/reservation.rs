@@ -10,7 +10,13 @@ use super::{PROCESS, current, of_container};
 use crate::base::limits::{REFUSAL_WARNING, RESERVATION_CHECK};
 
 static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
-static LAST_REFUSAL: Mutex<Option<(NoMemory, Instant)>> = Mutex::new(None);
+static LAST_REFUSAL: Mutex<Option<Refusal>> = Mutex::new(None);
+
+#[derive(Clone, Copy)]
+struct Refusal {
+    error: NoMemory,
+    at: Instant,
+}
 
 /// Memory that was free, and that a job is about to use. Dropping it ends the reservation.
 #[derive(Debug, Default)]
@@ -73,14 +79,14 @@ pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation,
 pub fn refuse(needed_bytes: usize) -> NoMemory {
     let free_bytes = current().free_for_buffers().saturating_sub(total_bytes());
     let refusal = NoMemory { needed_bytes, free_bytes, limit_bytes: of_container().limit_bytes };
-    *LAST_REFUSAL.lock() = Some((refusal, Instant::now()));
+    *LAST_REFUSAL.lock() = Some(Refusal { error: refusal, at: Instant::now() });
     refusal
 }
 
 /// Returns the last job that did not fit, if that was recent.
 pub fn last_refusal() -> Option<NoMemory> {
-    let (refusal, at) = (*LAST_REFUSAL.lock())?;
-    (at.elapsed() < REFUSAL_WARNING).then_some(refusal)
+    let refusal = (*LAST_REFUSAL.lock())?;
+    (refusal.at.elapsed() < REFUSAL_WARNING).then_some(refusal.error)
 }
 
 pub(super) fn total_bytes() -> usize {
