@@ -24,7 +24,7 @@ fn start_small() -> TestNode {
     TestNode::start_under(&["unshare", "--mount", "sh", "-c", script, "sh"], SETTINGS)
 }
 
-/// Builds a batch with a value of the key `ann`, and with so many documents of this size.
+/// Builds a batch with a value of the key `ann`, and with `count` documents of this size.
 fn documents(count: usize, bytes: usize) -> BytesMut {
     let mut builder = BatchBuilder::new(Compression::Zstd);
     builder.push(&Record::new(Some("ann"), Some("her address"), now_ms()));

@@ -315,7 +315,7 @@ impl<'a> Decompressor<'a> {
         Ok(Self { source, left: limit, limit, unreserved_frames, window: ReservedMemory::default() })
     }
 
-    /// Fails if so many more bytes would exceed the limit.
+    /// Fails if this number of further bytes would exceed the limit.
     pub(super) fn check_room_for(&self, bytes: usize) -> Result<(), RecordsError> {
         if bytes > self.left { Err(RecordsError::TooLarge(self.limit)) } else { Ok(()) }
     }

@@ -141,7 +141,7 @@ fn read_keyed<K: KeySink>(
     Ok(KeyedRecord { offset: outline.offset, key: outline.has_key.then_some(key), is_tombstone: !summary.has_value })
 }
 
-/// The fields of a record before its key. They are written anew, and the rest is copied.
+/// The fields of a record before its key. They are encoded again, and the rest is copied.
 #[derive(Clone, Copy)]
 struct RecordStart {
     outline: Outline,

@@ -13,7 +13,7 @@ pub const UNRESERVED_BYTES: usize = 4 << 20;
 
 static SOURCE: OnceLock<MemorySource> = OnceLock::new();
 
-/// Reserves so many bytes until its result is dropped, or returns a message for users. It must not wait.
+/// Reserves a number of bytes until its result is dropped, or returns a message for users. It must not wait.
 pub type MemorySource = fn(usize) -> Result<Box<dyn Send + Sync>, String>;
 
 /// Memory that is reserved until this is dropped.

@@ -184,7 +184,7 @@ impl<'a> RecordStream<'a> {
         Ok(is_deliver_at.then(|| Header { key: key.into(), value: Some(value.into()) }))
     }
 
-    /// Reads so many bytes, and returns them if they are wanted.
+    /// Reads `length` bytes, and returns them if they are wanted.
     fn bytes_if(&mut self, is_wanted: bool, length: usize) -> Result<Vec<u8>, RecordsError> {
         let mut bytes = Vec::new();
         self.visit(length, |piece| {

@@ -38,7 +38,7 @@ impl Node {
         }
     }
 
-    /// Whether a segment transfer may write so many bytes. It stops before it takes the room of the followers that are in sync.
+    /// Whether a segment transfer may write this number of bytes. It stops before it takes the room of the followers that are in sync.
     pub(super) fn has_room_for_copy(&self, bytes: u64) -> bool {
         let space = self.store.check_space();
         space.usable().saturating_sub(bytes) >= 2 * follower_reserve(&space)

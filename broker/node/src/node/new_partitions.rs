@@ -1,4 +1,4 @@
-//! New partitions whose first leaders this node has yet to hear of. Clients are not told of them until then, because some keep
+//! New partitions whose first leaders this node does not know yet. Metadata omits them until then, because some clients keep
 //! the first metadata that they get, and would wait for a leader for ever.
 
 use std::collections::BTreeMap;
@@ -57,7 +57,7 @@ impl Addition {
 }
 
 impl Node {
-    /// Returns the first partition that clients are not told of yet, for each topic that has one. It covers all images that were
+    /// Returns the first partition that metadata still omits, for each topic that has one. It covers all images that were
     /// taken before the call. A partition that has been listed stays so.
     pub fn unlisted_partitions(&self, now: Monotonic) -> BTreeMap<Uuid, i32> {
         let mut additions = self.new_partitions.0.lock();

@@ -100,7 +100,7 @@ impl LedPartition {
         Ok(*position)
     }
 
-    /// Checks that this node and the others have room for so many bytes of records, and counts them.
+    /// Checks that this node and the others have room for records of this size, and counts them.
     pub(super) fn check_room(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
         let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";

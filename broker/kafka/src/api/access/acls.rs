@@ -50,7 +50,7 @@ fn describe_acls(
     // The response needs each name twice while it is encoded.
     let name_bytes: usize = acls.find(&filter).map(|acl| acl.resource_name.len() + acl.principal.len()).sum();
     let _reserved = memory::reserve(2 * name_bytes).map_err(|error| {
-        let message = format!("cannot list so many ACLs at once: filter them by resource or principal ({error})");
+        let message = format!("too many ACLs to list at once: filter them by resource or principal ({error})");
         Rejection { code: ErrorCode::ThrottlingQuotaExceeded, message }
     })?;
 

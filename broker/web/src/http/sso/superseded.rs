@@ -12,7 +12,7 @@ use crate::http::browser_sessions::BrowserSessions;
 /// Part of what Dex says about a refresh token that it has replaced or revoked.
 const UNKNOWN_TOKEN: &str = "already been claimed by another client";
 
-/// Supersedes the older sessions of a user who has just logged in, so that they outlast a logout of the new one.
+/// Supersedes the older sessions of a user who has just logged in, so that they stay valid after a logout of the new one.
 pub(super) async fn keep_older(sessions: &BrowserSessions, shell: &Arc<Shell>, user: &str) {
     let mut older = sessions_of(shell, user);
     let Some(newest) = older.pop() else { return };
