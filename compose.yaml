@@ -1,9 +1,9 @@
 # Three nodes for development, built from this folder: `docker compose up`, and after a change `docker compose up --build`.
 #
-#   Kafka from this host         localhost:19092,localhost:29092,localhost:39092
+#   Kafka from this host         127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092
 #   Kafka from other services    hw-1:9092,hw-2:9092,hw-3:9092
-#   console                      http://localhost:8080/console/
-#   schema registry, HTTP API    http://localhost:8080, or the port in HTTP_PORT
+#   console                      http://127.0.0.1:8080/console/
+#   schema registry, HTTP API    http://127.0.0.1:8080, or the port in HTTP_PORT
 #
 # `highwater generate compose` prints such a file for a finished image, also with TLS or more nodes.
 x-node: &node
@@ -16,8 +16,8 @@ x-environment: &environment
   HIGHWATER_HTTP__OPEN: all
 
 services:
-  hw-1: { <<: *node, hostname: hw-1, volumes: ["hw-1:/var/lib/highwater"], ports: ["127.0.0.1:19092:19092", "127.0.0.1:${HTTP_PORT:-8080}:8080"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:19092" } }
-  hw-2: { <<: *node, hostname: hw-2, volumes: ["hw-2:/var/lib/highwater"], ports: ["127.0.0.1:29092:29092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:29092" } }
-  hw-3: { <<: *node, hostname: hw-3, volumes: ["hw-3:/var/lib/highwater"], ports: ["127.0.0.1:39092:39092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:39092" } }
+  hw-1: { <<: *node, hostname: hw-1, volumes: ["hw-1:/var/lib/highwater"], ports: ["127.0.0.1:19092:19092", "127.0.0.1:${HTTP_PORT:-8080}:8080"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:19092" } }
+  hw-2: { <<: *node, hostname: hw-2, volumes: ["hw-2:/var/lib/highwater"], ports: ["127.0.0.1:29092:29092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:29092" } }
+  hw-3: { <<: *node, hostname: hw-3, volumes: ["hw-3:/var/lib/highwater"], ports: ["127.0.0.1:39092:39092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:39092" } }
 
 volumes: { hw-1: {}, hw-2: {}, hw-3: {} }

@@ -1,5 +1,5 @@
 # Printed by `highwater generate compose`. Clients in the same network connect to hw-1:9092,hw-2:9092,hw-3:9092, and
-# clients on this host to localhost:19092,localhost:29092,localhost:39092. The first node serves HTTP on port 8080, or HTTP_PORT.
+# clients on this host to 127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092. The first node serves HTTP on port 8080, or HTTP_PORT.
 x-node: &node
   image: ${IMAGE:-highwater}
   restart: unless-stopped
@@ -10,8 +10,8 @@ x-environment: &environment
   HIGHWATER_HTTP__OPEN: all
 
 services:
-  hw-1: { <<: *node, hostname: hw-1, volumes: ["hw-1:/var/lib/highwater"], ports: ["127.0.0.1:19092:19092", "127.0.0.1:${HTTP_PORT:-8080}:8080"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:19092" } }
-  hw-2: { <<: *node, hostname: hw-2, volumes: ["hw-2:/var/lib/highwater"], ports: ["127.0.0.1:29092:29092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:29092" } }
-  hw-3: { <<: *node, hostname: hw-3, volumes: ["hw-3:/var/lib/highwater"], ports: ["127.0.0.1:39092:39092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:39092" } }
+  hw-1: { <<: *node, hostname: hw-1, volumes: ["hw-1:/var/lib/highwater"], ports: ["127.0.0.1:19092:19092", "127.0.0.1:${HTTP_PORT:-8080}:8080"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:19092" } }
+  hw-2: { <<: *node, hostname: hw-2, volumes: ["hw-2:/var/lib/highwater"], ports: ["127.0.0.1:29092:29092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:29092" } }
+  hw-3: { <<: *node, hostname: hw-3, volumes: ["hw-3:/var/lib/highwater"], ports: ["127.0.0.1:39092:39092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "127.0.0.1:39092" } }
 
 volumes: { hw-1: {}, hw-2: {}, hw-3: {} }

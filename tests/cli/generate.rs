@@ -33,6 +33,17 @@ fn a_compose_cluster_without_logins_is_open_to_its_host_only() {
     assert!(!generate(&["compose", "--tls"]).contains("HTTP__OPEN"));
 }
 
+/// kcat failed about every second time: `localhost` was also ::1, where the ports were not published.
+#[test]
+fn a_compose_cluster_advertises_the_address_that_it_publishes() {
+    for arguments in [&["compose"][..], &["compose", "--tls"]] {
+        let file = generate(arguments);
+        assert!(file.contains("HIGHWATER_EXTERNAL: \"127.0.0.1:19092\""), "{file}");
+        assert!(!file.contains("localhost"), "{file}");
+    }
+    assert!(!include_str!("../../compose.yaml").contains("localhost"));
+}
+
 #[test]
 fn options_reach_the_files() {
     let pods = ["kubernetes", "--nodes", "2", "--name", "no", "--namespace", "shop", "--storage", "1536MiB", "--tls"];

@@ -27,7 +27,7 @@ class Record(NamedTuple):
 
 def parser(description: str | None) -> argparse.ArgumentParser:
     options = argparse.ArgumentParser(description=description)
-    options.add_argument("-b", "--bootstrap", default="localhost:9092", metavar="HOST:PORT", help="connect to these brokers (%(default)s)")
+    options.add_argument("-b", "--bootstrap", default="127.0.0.1:9092", metavar="HOST:PORT", help="connect to these brokers (%(default)s)")
     options.add_argument("-X", dest="properties", action="append", default=[], metavar="KEY=VALUE", help="set a property of librdkafka")
     return options
 

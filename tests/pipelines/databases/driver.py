@@ -92,7 +92,7 @@ class Worker:
     def __init__(self, run: Pipeline, exactly_once: bool) -> None:
         self.url = f"http://127.0.0.1:{free_port()}"
         self.http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        replacements = {"localhost:9092": run.address, "http://127.0.0.1:8083": self.url, "target/pipelines": INSTALLED}
+        replacements = {"127.0.0.1:9092": run.address, "http://127.0.0.1:8083": self.url, "target/pipelines": INSTALLED}
         properties = run.folder / "worker.properties"
         properties.write_text(configured(HERE / properties.name, replacements) + ("exactly.once.source.support=enabled\n" if exactly_once else ""))
         flags = ["-Xmx512m", f"-Djava.io.tmpdir={run.folder}", "-Dorg.slf4j.simpleLogger.showDateTime=true", "-cp", INSTALLED / "connect/*"]
@@ -152,7 +152,7 @@ def start_sources(run: Pipeline, worker: Worker) -> list[Table]:
     port, mariadb = free_port(), MariaDb(run, (HERE / "mariadb.cnf").read_text())
     sources: list[tuple[str, Any, str, tuple[str, str], dict[str, object]]] = [
         ("postgresql", start_postgresql(run, port), "public", ("BYTEA", "TIMESTAMP"), {"5432": port}),
-        ("mariadb", mariadb.cursor(), "shop", ("BLOB", "DATETIME"), {"3306": mariadb.port, "localhost:9092": run.address}),
+        ("mariadb", mariadb.cursor(), "shop", ("BLOB", "DATETIME"), {"3306": mariadb.port, "127.0.0.1:9092": run.address}),
     ]
     tables = []
     for name, sql, schema, types, addresses in sources:

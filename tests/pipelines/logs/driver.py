@@ -63,14 +63,14 @@ def start_rsyslog(run: Pipeline) -> Process:
     root, config = INSTALLED / "rsyslog", run.folder / "rsyslog.conf"
     paths = {"/var/log/shop": run.folder / "rsyslog", "/var/spool/rsyslog": run.folder}
     own_messages = f'global(processInternalMessages="on")\naction(type="omfile" file="{run.folder}/rsyslog.log")\n'
-    config.write_text(own_messages + configured(HERE / config.name, {"localhost:9092": run.address, **paths}))
+    config.write_text(own_messages + configured(HERE / config.name, {"127.0.0.1:9092": run.address, **paths}))
     modules = next(root.glob("usr/lib/*/rsyslog"))
     return run.start("rsyslog", root / "usr/sbin/rsyslogd", "-n", "-iNONE", "-f", config, "-M", modules, env=debian_environment(root))
 
 
 def start_syslog_ng(run: Pipeline) -> Process:
     root, config = INSTALLED / "syslog-ng", run.folder / "syslog-ng.conf"
-    config.write_text(configured(HERE / config.name, {"localhost:9092": run.address, "/var/log/shop": run.folder / "syslog-ng"}))
+    config.write_text(configured(HERE / config.name, {"127.0.0.1:9092": run.address, "/var/log/shop": run.folder / "syslog-ng"}))
     state = [f"--{option}={run.folder}/syslog-ng.{option}" for option in ("persist-file", "pidfile", "control")]
     options = ["--foreground", "--stderr", "--no-caps", "-f", config, "--module-path", root / "usr/lib/syslog-ng/3.38", *state]
     return run.start("syslog-ng", root / "usr/sbin/syslog-ng", *options, env=debian_environment(root, "usr/lib/syslog-ng"))

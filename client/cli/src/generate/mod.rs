@@ -201,12 +201,14 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
         let port = if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
         let http = if id == 1 { format!(", \"{address}${{HTTP_PORT:-8080}}:8080\"") } else { String::new() };
         let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
+        // `localhost` may also be ::1, where the port is not published, and librdkafka picks an address at random.
+        let external = format!("127.0.0.1:{port}");
         services.push(format!(
             "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}{folder}], \
-             ports: [\"{address}{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
+             ports: [\"{address}{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"{external}\" }} }}"
         ));
         inside.push(format!("{host}:9092"));
-        outside.push(format!("localhost:{port}"));
+        outside.push(external);
         volumes.push(format!("{host}: {{}}"));
         hosts.push(host);
     }
