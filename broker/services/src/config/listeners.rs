@@ -35,7 +35,7 @@ pub struct KafkaListener {
     pub host: String,
     /// The advertised port, if it is not the one listened on.
     pub port: Option<u16>,
-    /// Whether the advertised host is `localhost`, which clients on other hosts cannot use. They are told the address
+    /// Whether the advertised host is loopback, which clients on other hosts cannot use. They are told the address
     /// that they connected to instead.
     pub follows_client: bool,
     /// Its certificate, if it speaks TLS.
@@ -105,8 +105,9 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     for listener in &bound {
         let advertise = advertised.iter().find(|advertise| advertise.name == listener.name);
         let host = match advertise.unwrap_or(listener).host.as_str() {
-            // Most likely this is a container with a published port, or a test. Nothing better than `localhost` is
-            // known.
+            // Most likely this is a container with a published port, or a test, so clients are on the same host. `localhost`
+            // may also be ::1, where an IPv4 socket does not listen. With TLS the name stays, because certificates have it.
+            EVERY_ADDRESS if is_only && !listener.is_tls => "127.0.0.1",
             host if is_only && is_every_address(host) => "localhost",
             host if host.is_empty() || is_every_address(host) => this.name,
             host => host,
@@ -430,7 +431,8 @@ mod tests {
         let every = ("node.kafka", "0.0.0.0:9092");
         for (own, is_alone, found) in [
             (&[][..], true, "PLAINTEXT 127.0.0.1:9092 as 127.0.0.1 the same or as reached"),
-            (&[every], true, "PLAINTEXT 0.0.0.0:9092 as localhost the same or as reached"),
+            (&[every], true, "PLAINTEXT 0.0.0.0:9092 as 127.0.0.1 the same or as reached"),
+            (&[("node.kafka", "[::]:9092")], true, "PLAINTEXT [::]:9092 as localhost the same or as reached"),
             (&[every], false, "PLAINTEXT 0.0.0.0:9092 as hw-1 the same"),
             (&[every, ("node.advertise", "localhost:1")], true, "PLAINTEXT 0.0.0.0:9092 as localhost 1"),
             (&[every, ("node.advertise", "b.example:1")], false, "PLAINTEXT 0.0.0.0:9092 as b.example 1"),
