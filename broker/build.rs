@@ -1,4 +1,4 @@
-//! Gives `--version` its commit: `BUILD_COMMIT` if that is set, or else that of the checkout.
+//! Gives `--version` its commit: `BUILD_COMMIT` if that is set, or else that of the checkout. Also marks an unoptimized build.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,6 +9,11 @@ fn main() {
     println!("cargo::rerun-if-env-changed={VARIABLE}");
     let commit = std::env::var(VARIABLE).ok().or_else(commit_of_checkout);
     println!("cargo::rustc-env=VERSION_COMMIT={}", commit.as_deref().unwrap_or("unknown"));
+
+    println!("cargo::rustc-check-cfg=cfg(unoptimized)");
+    if std::env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+        println!("cargo::rustc-cfg=unoptimized");
+    }
 }
 
 fn commit_of_checkout() -> Option<String> {

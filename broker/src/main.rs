@@ -29,7 +29,11 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("VERSION_COMMIT"), ")");
+const VERSION: &str = if cfg!(unoptimized) {
+    concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("VERSION_COMMIT"), ", unoptimized)")
+} else {
+    concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("VERSION_COMMIT"), ")")
+};
 /// Exit status for an unhealthy node.
 const UNHEALTHY: u8 = 4;
 
@@ -174,7 +178,7 @@ fn main() -> ExitCode {
         Verb::Inspect(arguments) => return inspect::run(&arguments),
         Verb::RecoverCluster(arguments) => recover_cluster::run(&arguments).map_err(CommandError::from),
         Verb::Certificates(arguments) => certificates::run(&arguments).map_err(CommandError::from),
-        Verb::Client(verb) => return verb.run(Arguments::command),
+        Verb::Client(verb) => return run_client(verb),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -184,6 +188,15 @@ fn main() -> ExitCode {
             if matches!(error, CommandError::Unwell(_)) { UNHEALTHY.into() } else { ExitCode::FAILURE }
         }
     }
+}
+
+fn run_client(verb: highwater_cli::Verb) -> ExitCode {
+    if cfg!(unoptimized) && matches!(verb, highwater_cli::Verb::Bench(_)) {
+        eprintln!(
+            "highwater: warning: this command is an unoptimized build, which limits the load; measure with a release build"
+        );
+    }
+    verb.run(Arguments::command)
 }
 
 /// Says where an option goes that stands before the command.

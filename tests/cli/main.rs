@@ -168,6 +168,26 @@ fn benchmarks_report_and_clean_up() {
     assert_eq!(read("1"), read("3"), "--once reads nothing twice");
 }
 
+#[test]
+fn an_unoptimized_build_says_so() {
+    let broker = TestNode::start(&[]);
+    let version = broker.ok(&["--version"], "");
+    let is_unoptimized = version.text().ends_with(", unoptimized)\n");
+    // Tests may also run against a release.
+    let is_debug_build = highwater_tests::programs::binary().parent().is_some_and(|folder| folder.ends_with("debug"));
+    assert!(is_unoptimized || !is_debug_build, "{}", version.text());
+
+    let events = broker.ok(&["cluster", "events"], "");
+    assert_eq!(events.text().contains("this build is unoptimized"), is_unoptimized, "{}", events.text());
+
+    for verb in [&["produce"][..], &["consume"], &["e2e", "--warmup", "100ms"]] {
+        let messages = broker.ok(&[&["bench"], verb, &["--for", "100ms"]].concat(), "").stderr;
+        for warning in ["this command is an unoptimized build", "the cluster runs an unoptimized build"] {
+            assert_eq!(messages.contains(warning), is_unoptimized, "{verb:?}: {messages}");
+        }
+    }
+}
+
 /// Ctrl-C left the topic of a benchmark behind, with all that it had written.
 #[test]
 fn an_interrupted_benchmark_deletes_its_topic() {

@@ -49,6 +49,8 @@ pub struct Shell {
     pub clocks: Clocks,
     pub config: Config,
     pub http_port: u16,
+    /// Whether the binary was compiled without optimization.
+    pub is_unoptimized: bool,
     pub metrics: Arc<Metrics>,
     /// The newest samples for the charts of the console, the oldest first.
     pub load: Mutex<VecDeque<LoadSample>>,

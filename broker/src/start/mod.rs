@@ -83,6 +83,12 @@ pub fn start(config: Config) -> BoxFuture<'static, Result<Running, StartError>> 
 async fn start_node(config: Config) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
+    if cfg!(unoptimized) {
+        // This is no warning, because nothing is wrong with such a node in development.
+        tracing::info!(
+            "this build is unoptimized and several times slower; use a release build for production and benchmarks"
+        );
+    }
     highwater_services::base::descriptors::raise_open_file_limit();
     highwater_services::base::heavy_tasks::limit_decompression();
 
@@ -149,6 +155,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         metrics,
         load: Default::default(),
         http_port: http_address.port(),
+        is_unoptimized: cfg!(unoptimized),
         heavy,
         sessions: Arc::new(Sessions::new(config.fetch_sessions, first_session)),
         queues: Arc::new(Queues::new(queue_services, &budget.pools)),

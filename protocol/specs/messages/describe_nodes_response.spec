@@ -7,6 +7,7 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
   http_port i32 0+ tag=2
   has_https bool 0+ tag=3
   stuck_flush_ms i64 0+ tag=4
+  is_unoptimized bool 0+ tag=7
   nodes []DescribedNode 0+
     node_id i32 0+
     peer_address string 0+

@@ -68,7 +68,7 @@ pub struct ConsumeArguments {
 
 /// Runs `bench consume`.
 pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
-    let client = crate::block_on(arguments.connect.client())?;
+    let client = crate::block_on(super::connect_and_check_build(&arguments.connect))?;
     let topic = wire::topic(&client, &arguments.topic, false)?;
     let mut shares = wire::connection_plans(&topic, arguments.connections);
     if arguments.once {

@@ -84,7 +84,7 @@ async fn run_in_topic(arguments: &E2eArguments) -> Result<(), Failure> {
 
 async fn measure(arguments: &E2eArguments) -> Result<(), Failure> {
     // Reader and writer have their own connections, so that a waiting fetch does not delay writes.
-    let writer = arguments.connect.client().await?;
+    let writer = super::connect_and_check_build(&arguments.connect).await?;
     let reader = arguments.connect.client().await?;
     let consumer = reader.consumer().topic(&arguments.topic).start_from(StartFrom::Latest);
     let consumer = arguments.connect.consumer(consumer, std::convert::identity)?.build().await?;

@@ -7,6 +7,12 @@ mod report;
 mod topic;
 mod wire;
 
+use highwater_client::Client;
+use highwater_client::embedded::{self, Target};
+use highwater_protocol::message::DescribeNodesRequest;
+
+use crate::confirm;
+use crate::connect::Connect;
 use crate::failure::Failure;
 
 /// Benchmarks.
@@ -27,4 +33,18 @@ pub(crate) fn run(bench: &Bench) -> Result<(), Failure> {
         Bench::Consume(arguments) => consume::run(arguments),
         Bench::E2e(arguments) => e2e::run(arguments),
     }
+}
+
+/// Connects to the cluster to be measured, and warns if the node that answers is an unoptimized build.
+async fn connect_and_check_build(connect: &Connect) -> Result<Client, Failure> {
+    let client = connect.client().await?;
+
+    // Every client may send this request. It fails with Apache Kafka, which can be measured too.
+    let request = |_| DescribeNodesRequest { only_http_port: true, ..Default::default() };
+    let response = embedded::call(&client, Target::Any, i16::MAX, request).await;
+    if response.is_ok_and(|node| node.is_unoptimized) {
+        let warning = "the cluster runs an unoptimized build, which is several times slower; measure a release build";
+        confirm::warn(&[warning.to_owned()]);
+    }
+    Ok(client)
 }

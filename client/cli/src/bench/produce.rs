@@ -128,7 +128,7 @@ pub(super) fn run(arguments: &ProduceArguments) -> Result<(), Failure> {
 }
 
 fn measure(arguments: &ProduceArguments, is_new: bool) -> Result<(), Failure> {
-    let client = crate::block_on(arguments.connect.client())?;
+    let client = crate::block_on(super::connect_and_check_build(&arguments.connect))?;
     let topic = wire::topic(&client, &arguments.topic, is_new)?;
     let (batch, records) = batch(arguments)?;
     let begin = Instant::now();

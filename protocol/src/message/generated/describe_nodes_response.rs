@@ -14,6 +14,7 @@ pub struct DescribeNodesResponse {
     pub http_port: i32,
     pub has_https: bool,
     pub stuck_flush_ms: i64,
+    pub is_unoptimized: bool,
     pub nodes: Vec<DescribedNode>,
     pub moves: Vec<DescribedMove>,
     pub unusable_replicas: Vec<DescribedReplica>,
@@ -31,6 +32,7 @@ impl Default for DescribeNodesResponse {
             http_port: Default::default(),
             has_https: Default::default(),
             stuck_flush_ms: Default::default(),
+            is_unoptimized: Default::default(),
             nodes: Default::default(),
             moves: Default::default(),
             unusable_replicas: Default::default(),
@@ -57,6 +59,7 @@ impl DescribeNodesResponse {
                     2 => value.http_port = inner.i32()?,
                     3 => value.has_https = inner.bool()?,
                     4 => value.stuck_flush_ms = inner.i64()?,
+                    7 => value.is_unoptimized = inner.bool()?,
                     5 => {
                         value.unusable_replicas =
                             inner.array(flexible, 10, |reader| DescribedReplica::read(reader, version))?
@@ -139,6 +142,12 @@ impl DescribeNodesResponse {
                     Ok(())
                 })?;
             }
+            if !(!self.is_unoptimized) {
+                tags.add(7, |inner| {
+                    inner.bool(self.is_unoptimized);
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.warnings.is_empty()) {
@@ -159,6 +168,9 @@ impl DescribeNodesResponse {
         if !flexible && !(self.faults.is_empty()) {
             return Err(EncodeError::missing("faults", version));
         }
+        if !flexible && !(!self.is_unoptimized) {
+            return Err(EncodeError::missing("is_unoptimized", version));
+        }
         let _ = (flexible, version);
         Ok(())
     }
@@ -176,6 +188,7 @@ impl DescribeNodesResponse {
         value.http_port = chance.i32();
         value.has_https = chance.bool();
         value.stuck_flush_ms = chance.i64();
+        value.is_unoptimized = chance.bool();
         value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
         value.unusable_replicas = chance.array(|chance| DescribedReplica::draw(chance, version));

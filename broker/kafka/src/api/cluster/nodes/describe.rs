@@ -1,5 +1,6 @@
 //! DescribeNodes (key 32000): all nodes with their state and load, and the partitions that are moving, with the bytes left.
-//! With `only_warnings`, it returns what the answering node reports about itself instead, and with `only_http_port` its HTTP port.
+//! With `only_warnings`, it returns what the answering node reports about itself instead, and with `only_http_port` its HTTP port
+//! and whether its build is unoptimized.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,6 +32,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
             error_message: None,
             http_port,
             has_https,
+            is_unoptimized: context.shell.is_unoptimized,
             ..Default::default()
         });
     }
