@@ -1,4 +1,5 @@
-# Three nodes for development, built from this folder: `docker compose up`, and after a change `docker compose up --build`.
+# Three nodes for development, built from this folder: `docker compose up`.
+# The build is quick and unoptimized. For a release, run `BUILD_PROFILE=release docker compose up`.
 #
 #   Kafka from this host         127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092
 #   Kafka from other services    hw-1:9092,hw-2:9092,hw-3:9092
@@ -7,7 +8,12 @@
 #
 # `highwater generate compose` prints such a file for a finished image, also with TLS or more nodes.
 x-node: &node
-  build: .
+  # The three builds are equal, so Docker runs their steps once.
+  build:
+    context: .
+    args: { BUILD_PROFILE: "${BUILD_PROFILE:-dev}", CARGO_BUILD_JOBS: "${CARGO_BUILD_JOBS:-default}" }
+  # Otherwise Compose would start an existing image, even if it is from another profile or checkout.
+  pull_policy: build
   restart: unless-stopped
   stop_grace_period: 30s
 x-environment: &environment
