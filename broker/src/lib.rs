@@ -10,4 +10,4 @@ pub use highwater_services::{config, events};
 #[doc(hidden)]
 pub use highwater_web::http::fuzzing as http_fuzzing;
 pub use start::banner::Banner;
-pub use start::{Running, StartError, start};
+pub use start::{Running, StartError, start, start_with_peer_port};

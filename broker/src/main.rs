@@ -22,7 +22,7 @@ use highwater::config::{Config, ConfigError, RawConfig, ReservedPort};
 use highwater::events::log_fields::EscapedFields;
 use highwater::events::output::{LogWriter, STDERR, STDOUT};
 use highwater::events::{self, NodeRuntime, log_levels};
-use highwater::{Running, StartError, start};
+use highwater::{Running, StartError, start_with_peer_port};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tracing_subscriber::Layer;
@@ -274,14 +274,16 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
         }
         let is_for_kafka = configs.iter().any(|config| config.foreign.is_present);
         // Start all nodes at once, because each of them waits for the others.
-        let starts = runtimes.iter().zip(configs).map(|(runtime, config)| runtime.run(start(config)));
+        let mut peer_ports = peer_ports.into_iter();
+        let starts = runtimes
+            .iter()
+            .zip(configs)
+            .map(|(runtime, config)| runtime.run(start_with_peer_port(config, peer_ports.next())));
         let running = tokio::select! {
             running = try_join_all(starts) => running?,
             _ = terminate.recv() => return Ok(()),
             _ = interrupt.recv() => return Ok(()),
         };
-        // All nodes listen now, so their ports need no reservation.
-        drop(peer_ports);
         print_banners(&running, arguments.json, *is_json, trial.is_some());
         if is_for_kafka {
             running.iter().for_each(|node| node.banner().print_kafka_started_lines(*is_json));

@@ -43,7 +43,7 @@ use highwater_services::base::random;
 use highwater_services::base::turns::NamedTurns;
 use highwater_services::base::workers::Workers;
 use highwater_services::bucket::Buckets;
-use highwater_services::config::Config;
+use highwater_services::config::{Config, ReservedPort};
 use highwater_services::events;
 use highwater_services::feature_state::backups::Backups;
 use highwater_services::feature_state::deliveries::Deliveries;
@@ -77,10 +77,18 @@ type Tasks = Vec<tokio::task::JoinHandle<()>>;
 /// lines do not become events.
 pub fn start(config: Config) -> BoxFuture<'static, Result<Running, StartError>> {
     // The caller of an async function compiles it, and with it all tasks of the node. A boxed one is compiled here, once.
-    Box::pin(start_node(config))
+    Box::pin(start_node(config, None))
 }
 
-async fn start_node(config: Config) -> Result<Running, StartError> {
+/// As [`start`], but listens for peers on the reserved port, if there is one.
+pub fn start_with_peer_port(
+    config: Config,
+    port: Option<ReservedPort>,
+) -> BoxFuture<'static, Result<Running, StartError>> {
+    Box::pin(start_node(config, port))
+}
+
+async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
     if cfg!(unoptimized) {
@@ -106,7 +114,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     // Peers and probes get answers while the node waits for its cluster, and while it recovers.
     let mut tasks = Tasks::new();
     let budget = Budget::new(config.request_memory_bytes, config.max_idle);
-    let (peers, unbound) = open_peer_port(&config, &kafka, peer_tls, &budget, &mut tasks).await?;
+    let (peers, unbound) = open_peer_port(&config, &kafka, reserved, peer_tls, &budget, &mut tasks).await?;
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
     let http_port = http::Port::new(&config, Arc::clone(&budget), Arc::clone(&started), peers.clone(), stopped.clone());
@@ -237,13 +245,14 @@ fn peer_tls(config: &Config, certificates: &Certificates) -> Option<PeerTls> {
 async fn open_peer_port(
     config: &Config,
     kafka: &KafkaPorts,
+    reserved: Option<ReservedPort>,
     tls: Option<PeerTls>,
     budget: &Arc<Budget>,
     tasks: &mut Tasks,
 ) -> Result<(Option<PeerPort>, Option<String>), StartError> {
     let port = PeerPort::new(config.node_id, config.peer.is_some(), tls, Arc::clone(budget));
     let socket = match (&config.peer, &config.future_peer) {
-        (Some(address), _) => ports::listen_for_peers(config, address).await?,
+        (Some(address), _) => ports::listen_for_peers(config, address, reserved).await?,
         (None, Some((_, address))) => match ports::listen_as_single_node(kafka, address).await {
             Some(socket) => socket,
             None => return Ok((Some(port), Some(address.clone()))),

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use highwater_core::controller::image::Listener;
 use highwater_services::config::listeners::EXTERNAL;
-use highwater_services::config::{Config, KafkaListener};
+use highwater_services::config::{Config, KafkaListener, ReservedPort};
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::StartError;
@@ -46,8 +46,18 @@ pub(super) async fn bind(config: &Config) -> Result<ClientPorts, StartError> {
 }
 
 /// Listens for other nodes.
-pub(super) async fn listen_for_peers(config: &Config, address: &str) -> Result<TcpListener, StartError> {
-    listen(address, peer_setting(config, address)).await
+pub(super) async fn listen_for_peers(
+    config: &Config,
+    address: &str,
+    reserved: Option<ReservedPort>,
+) -> Result<TcpListener, StartError> {
+    let setting = peer_setting(config, address);
+    match reserved {
+        Some(port) => {
+            port.into_listener().map_err(|source| StartError::Listen { setting, address: address.to_owned(), source })
+        }
+        None => listen(address, setting).await,
+    }
 }
 
 /// Listens on the address of a single node, so that a cluster which has lost this node can tell it. The node also works without that.

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use tokio::net::TcpSocket;
+use tokio::net::TcpListener;
 
 use super::address::{joined, split};
 use super::{ConfigError, RawConfig};
@@ -11,11 +11,11 @@ use super::{ConfigError, RawConfig};
 const KAFKA: &str = "127.0.0.1:9092";
 const HTTP: &str = "127.0.0.1:8080";
 
-/// A port on the loopback where a node will listen for its peers. Keep it until the node listens: otherwise Linux may give
-/// the port to another socket, such as one for clients on port 0.
+/// A port on the loopback where a node will listen for its peers. The node takes over the socket: a port that is free for a
+/// moment may go to another socket, and macOS does not let two sockets bind the same address.
 pub struct ReservedPort {
     address: SocketAddr,
-    _socket: TcpSocket,
+    socket: std::net::TcpListener,
 }
 
 impl ReservedPort {
@@ -25,12 +25,15 @@ impl ReservedPort {
         reserved.map_err(|error| ConfigError::BadValue(format!("{count} nodes: {error}")))
     }
 
+    /// Returns the socket, registered with the current runtime.
+    pub fn into_listener(self) -> std::io::Result<TcpListener> {
+        self.socket.set_nonblocking(true)?;
+        TcpListener::from_std(self.socket)
+    }
+
     fn new() -> std::io::Result<Self> {
-        let socket = TcpSocket::new_v4()?;
-        // The node can bind the same port, because both sockets have this option and this one never listens.
-        socket.set_reuseaddr(true)?;
-        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-        Ok(Self { address: socket.local_addr()?, _socket: socket })
+        let socket = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        Ok(Self { address: socket.local_addr()?, socket })
     }
 }
 
@@ -107,11 +110,12 @@ mod tests {
     #[tokio::test]
     async fn a_reserved_port_is_in_use_but_its_node_can_listen() -> std::io::Result<()> {
         let reserved = ReservedPort::new()?;
-        let other = TcpSocket::new_v4()?.bind(reserved.address);
+        let address = reserved.address;
+        let other = TcpListener::bind(address).await.map(drop);
         assert_eq!(other.map_err(|error| error.kind()), Err(std::io::ErrorKind::AddrInUse));
 
-        let listener = tokio::net::TcpListener::bind(reserved.address).await?;
-        let peer = tokio::net::TcpStream::connect(reserved.address).await?;
+        let listener = reserved.into_listener()?;
+        let peer = tokio::net::TcpStream::connect(address).await?;
         let (_, accepted_from) = listener.accept().await?;
         assert_eq!(accepted_from, peer.local_addr()?);
         Ok(())
