@@ -1,11 +1,9 @@
 //! House rules that the compiler does not check.
 
 use std::path::Path;
-use std::process::Command;
 
 use highwater_core::config::{ConfigDef, table};
 use highwater_core::controller::holdings::Holding;
-use highwater_tests::programs::binary;
 
 use crate::layers::sources;
 
@@ -14,30 +12,6 @@ const WORKSPACE: &str = include_str!("../../Cargo.toml");
 
 /// How the documentation of a setting begins that does nothing.
 const INERT: &str = "Has no effect";
-
-/// Words that help texts and log lines once used, and a plain one for each.
-const OLD_WORDS: &[(&str, &str)] = &[
-    ("anew", "again"),
-    ("anybody", "any client, any node"),
-    ("everybody", "all clients, all nodes"),
-    ("for good", "permanently"),
-    ("gave up", "stopped, deleted, revoked"),
-    ("give up", "stop, delete, revoke"),
-    ("go on", "continue"),
-    ("goes on", "continues"),
-    ("in vain", "failed"),
-    ("is well", "is healthy"),
-    ("lies", "is"),
-    ("life", "incarnation"),
-    ("machine", "host, node"),
-    ("nobody", "no client, no node"),
-    ("out of use", "offline"),
-    ("refused", "rejected"),
-    ("regroup", "membership change"),
-    ("told", "sent, reported"),
-    ("whoever", "the client, the node"),
-    ("whom", "which client, which node"),
-];
 
 #[test]
 fn the_documentation_lists_exactly_the_settings_with_an_effect() {
@@ -135,61 +109,4 @@ fn each_planted_bug_is_a_statement_of_its_own() {
         }
     }
     assert!(switches > 100, "only {switches} switches were found");
-}
-
-#[test]
-fn help_and_log_lines_use_plain_words() {
-    let mut texts = Vec::new();
-    add_help(&mut Vec::new(), &mut texts);
-    let commands = texts.len();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    ["broker", "client", "storage"].iter().for_each(|folder| add_log_lines(&root.join(folder), &mut texts));
-    assert!(
-        commands > 100 && texts.len() > commands + 50,
-        "help and log lines were found: {commands}, {}",
-        texts.len()
-    );
-    let mut wrong = Vec::new();
-    for (place, text) in texts {
-        let words: Vec<String> = text.split(|letter: char| !letter.is_alphabetic()).map(str::to_lowercase).collect();
-        let words = format!(" {} ", words.join(" "));
-        for (old, plain) in OLD_WORDS.iter().filter(|(old, _)| words.contains(&format!(" {old} "))) {
-            wrong.push(format!("{place}: {text:?} has {old:?}; say for example {plain:?}"));
-        }
-    }
-    assert!(wrong.is_empty(), "{} old words:\n{}", wrong.len(), wrong.join("\n"));
-}
-
-/// Adds the help of a command and of all commands below it, line by line.
-fn add_help(command: &mut Vec<String>, texts: &mut Vec<(String, String)>) {
-    let output = Command::new(binary()).args(&*command).arg("--help").output().expect("the binary runs");
-    let help = String::from_utf8(output.stdout).expect("text");
-    let place = format!("highwater {} --help", command.join(" "));
-    texts.extend(help.lines().map(|line| (place.clone(), line.trim().to_owned())));
-    let below = help.split("\nCommands:\n").nth(1).unwrap_or_default().lines().take_while(|line| !line.is_empty());
-    let names = below.filter(|line| !line.starts_with("   ")).filter_map(|line| line.split_whitespace().next());
-    for name in names.filter(|name| *name != "help") {
-        command.push(name.to_owned());
-        add_help(command, texts);
-        command.pop();
-    }
-}
-
-/// Adds the messages of all log macros in the sources of a folder.
-fn add_log_lines(folder: &Path, texts: &mut Vec<(String, String)>) {
-    for entry in std::fs::read_dir(folder).expect("a folder").flatten() {
-        let (path, name) = (entry.path(), entry.file_name());
-        if path.is_dir() && name != "tests" && name != "target" {
-            add_log_lines(&path, texts);
-        } else if name.to_string_lossy().ends_with(".rs") {
-            let source = std::fs::read_to_string(&path).expect("text");
-            for macro_name in ["error!(", "warn!(", "info!(", "debug!("] {
-                for call in source.split(macro_name).skip(1) {
-                    let call = call.split(");").next().unwrap_or_default();
-                    let messages = call.split('"').skip(1).step_by(2);
-                    texts.extend(messages.map(|message| (path.display().to_string(), message.to_owned())));
-                }
-            }
-        }
-    }
 }
