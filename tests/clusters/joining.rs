@@ -115,7 +115,7 @@ fn a_node_reconnects_soon_after_the_network_is_back() {
     let network = cluster.network();
     cut_off(&cluster, 0);
     // The sixth retry is after 13 s, and the next one after 25 s.
-    std::thread::park_timeout(Duration::from_secs(14));
+    std::thread::sleep(Duration::from_secs(14));
     for node in 0..3 {
         let retries = most_retries(cluster.process(node).pid());
         assert!(retries < 5, "node {node} still has a connection whose packet was sent again {retries} times");

@@ -69,7 +69,7 @@ async fn new_leaders_on_both_sides_neither_skip_nor_repeat_a_record() {
     let mut wire = Wire::connect(target.kafka((dead + 1) % 3)).expect("connects");
     let promotion = request(MirrorOperation::Promote, &[]);
     let promoted = wait::until_some("the mirror is promoted", DEADLINE, || {
-        std::thread::park_timeout(std::time::Duration::from_millis(200));
+        std::thread::sleep(std::time::Duration::from_millis(200));
         Some(wire.call(&promotion, 0).expect("answers")).filter(|response| response.error_code == 0)
     });
     assert_eq!(promoted.ends.iter().map(|end| (end.copied_end, end.source_end)).collect::<Vec<_>>(), [(30, 30); 3]);

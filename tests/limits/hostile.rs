@@ -157,7 +157,7 @@ fn a_very_slow_request_is_not_awaited() {
         sent += 1;
         let round = begun + Duration::from_secs(sent as u64);
         assert_serves(&node.process);
-        std::thread::park_timeout(round.saturating_duration_since(Instant::now()));
+        std::thread::sleep(round.saturating_duration_since(Instant::now()));
     }
     let took = begun.elapsed().as_secs();
     println!("200 frames of a byte a second ended after {took} s");
@@ -177,7 +177,7 @@ fn a_slow_link_works() {
     let begun = Instant::now();
     for (second, piece) in (0..).zip(frame.chunks(BYTES_A_SECOND)) {
         let due = begun + Duration::from_secs(second);
-        std::thread::park_timeout(due.saturating_duration_since(Instant::now()));
+        std::thread::sleep(due.saturating_duration_since(Instant::now()));
         wire.send_bytes(piece).expect("the broker waits for the rest");
     }
     let (_, answer) = wire.receive::<ProduceRequest>(calls::PRODUCE).expect("answers");

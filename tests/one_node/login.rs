@@ -204,7 +204,7 @@ fn slow_logins_end_after_ten_seconds() {
         for (wire, message) in slow.iter_mut().zip(messages) {
             drop(wire.send_bytes(&message[second..=second]));
         }
-        std::thread::park_timeout(Duration::from_secs(1));
+        std::thread::sleep(Duration::from_secs(1));
     }
     for mut wire in [silent].into_iter().chain(slow) {
         assert!(is_closed(&mut wire));
@@ -238,7 +238,7 @@ fn clients_log_in_again_on_a_live_connection() {
     let begun = Instant::now();
     assert_eq!(log_in(&mut silent, "orders").expect("answers").session_lifetime_ms, 3000);
     assert_eq!(log_in(&mut wire, "orders").expect("answers").session_lifetime_ms, 3000);
-    std::thread::park_timeout(Duration::from_millis(1500));
+    std::thread::sleep(Duration::from_millis(1500));
     // A request before it is answered first.
     wire.send(&MetadataRequest::default(), 12).expect("sends");
     wire.send(&SaslHandshakeRequest { mechanism: "SCRAM-SHA-256".to_owned() }, 1).expect("sends");
@@ -343,7 +343,7 @@ fn nobody_becomes_somebody_else() {
     };
     let mut wires = [logged_in(), logged_in(), logged_in()];
     assert!(sasl::handshake(&mut wires[0], "SCRAM-SHA-256").is_err(), "it has only just logged in");
-    std::thread::park_timeout(Duration::from_millis(1100));
+    std::thread::sleep(Duration::from_millis(1100));
     assert!(sasl::handshake(&mut wires[1], "SCRAM-SHA-512").is_err(), "another mechanism");
     let other = sasl::log_in(&mut wires[2], Scram::Sha256, "billing", "secret").expect("answers");
     assert_eq!(other.error_code, ErrorCode::SaslAuthenticationFailed.number());

@@ -47,7 +47,7 @@ fn a_session_ends_with_its_token_unless_the_client_logs_in_with_a_new_one() {
         assert!(serves(wire));
     }
     let [mut old, mut new, mut other] = wires;
-    std::thread::park_timeout(Duration::from_millis(1100));
+    std::thread::sleep(Duration::from_millis(1100));
     let answer = sasl::log_in_with_token(&mut new, &key.token("orders", HOUR)).expect("answers");
     assert!(answer.session_lifetime_ms > 3_500_000, "{answer:?}");
     let answer = sasl::log_in_with_token(&mut other, &key.token("billing", HOUR)).expect("answers");

@@ -57,7 +57,7 @@ pub fn wait_for(wire: &mut Wire, partition: i32, state: CopyState, end: i64) -> 
 pub fn wait_until(wire: &mut Wire, partition: i32, holds: impl Fn(&MirroredPartition) -> bool) -> MirroredPartition {
     let mut last = None;
     wait::until_some(&format!("partition {partition} is as expected"), DEADLINE, || {
-        std::thread::park_timeout(Duration::from_millis(10));
+        std::thread::sleep(Duration::from_millis(10));
         let topic = describe(wire)?.topics.into_iter().find(|topic| topic.name == "t")?;
         let one = topic.partitions.into_iter().find(|one| one.partition == partition)?;
         let shown = Some((one.state.clone(), one.copied_end, one.error.clone()));

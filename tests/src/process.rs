@@ -329,7 +329,7 @@ impl Drop for Process {
 
 /// Waits a moment before a condition is checked again, and leaves the processors to the broker.
 pub fn pause() {
-    std::thread::park_timeout(Duration::from_millis(1));
+    std::thread::sleep(Duration::from_millis(1));
 }
 
 /// Lets this test open as many files as the host allows, which must be enough for so many connections. The usual limit is 1,024.

@@ -37,7 +37,7 @@ pub fn until_ok<T>(what: &str, within: Duration, mut attempt: impl FnMut() -> Re
             Ok(value) => return value,
             Err(error) => assert!(Instant::now() < deadline, "not within {within:?}: {what}: {error}"),
         }
-        std::thread::park_timeout(RETRY_INTERVAL);
+        std::thread::sleep(RETRY_INTERVAL);
     }
 }
 

@@ -298,7 +298,7 @@ impl Side {
         while !is_so(self.wire()) {
             assert!(Instant::now() < deadline, "{what} within {SETTLED:?}");
             // Asked without a pause, Kafka comes to little else.
-            std::thread::park_timeout(POLL);
+            std::thread::sleep(POLL);
         }
     }
 
