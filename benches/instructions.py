@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-import node_process
+from launcher import Node
 
 PROFILES = pathlib.Path(__file__).resolve().parent.parent / "target" / "instructions"
 SECONDS = 3
@@ -36,9 +36,9 @@ def count(binary: str, client: str, profile: pathlib.Path) -> list[float]:
     valgrind = ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--callgrind-out-file={profile}"]
     with (
         tempfile.TemporaryDirectory() as directory,
-        node_process.serve(binary, pathlib.Path(directory), wrapper=valgrind, log=pathlib.Path(os.devnull)) as node,
+        Node(binary, pathlib.Path(directory), wrapper=valgrind, log=pathlib.Path(os.devnull)).running() as node,
     ):
-        address = node.banner["kafka"]
+        address = node.address
         dumps, since = 0, time.monotonic()
 
         def dump() -> tuple[int, float]:

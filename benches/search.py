@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import node_process
+import launcher
 
 PAIRS = 7
 # Records are written in blocks of this many. One of each block contains RARE, and none contains ABSENT.
@@ -29,15 +29,7 @@ BLOCK = 100_000
 RARE, ABSENT = "customer-077777", "customer-777777"
 
 
-class Node:
-    """A running node."""
-
-    def __init__(self, program: str, pid: int, banner: dict[str, Any]) -> None:
-        self.program, self.pid, self.kafka, self.http = program, pid, banner["kafka"], banner["http"]
-
-    def command(self, *arguments: str) -> list[str]:
-        return [self.program, *arguments, "--bootstrap", self.kafka]
-
+class Node(launcher.Node):
     @contextlib.contextmanager
     def search(self, text: str) -> Iterator[Iterator[tuple[str, dict[str, Any]]]]:
         """Starts a search, and yields its events. Disconnects at the end of the block."""
@@ -73,21 +65,14 @@ def events(response: http.client.HTTPResponse) -> Iterator[tuple[str, dict[str, 
             name = "record"
 
 
-@contextlib.contextmanager
-def start(program: str) -> Iterator[Node]:
-    with tempfile.TemporaryDirectory() as directory:
-        with node_process.serve(program, Path(directory), "-Dlog.level=warn") as ready:
-            yield Node(program, ready.pid, ready.banner)
-
-
 def fill(node: Node, blocks: int, codec: str) -> None:
     def order(number: int) -> str:
         fields = {"id": number, "customer": f"customer-{number:06}", "price": number * 7919 % 50_000 / 100}
         return json.dumps({**fields, "status": "paid", "note": f"{number * 2654435761 % 2**64:016x}"}) + "\n"
 
     block = "".join(map(order, range(BLOCK))).encode()
-    subprocess.run(node.command("topic", "create", "orders", "-p", "4"), check=True, capture_output=True)
-    command = node.command("produce", "orders", "-X", f"compression.type={codec}")
+    subprocess.run(node.client_command("topic", "create", "orders", "-p", "4"), check=True, capture_output=True)
+    command = node.client_command("produce", "orders", "-X", f"compression.type={codec}")
     with subprocess.Popen(command, stdin=subprocess.PIPE) as producer:
         assert producer.stdin
         for _ in range(blocks):
@@ -127,7 +112,7 @@ def cancel_seconds(node: Node) -> float:
 def latency_ms(node: Node, seconds: int) -> dict[str, float]:
     """Writes 1,000 records a second with acks=all, each in its own request."""
     shape = ["--record-size", "1024", "--batch-size", "1024", "--rate", "1000/s", "--for", f"{seconds}s"]
-    command = node.command("bench", "produce", "--json", *shape)
+    command = node.client_command("bench", "produce", "--json", *shape)
     result = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
     return {name: result[f"latency_ms_{name}"] for name in ("p50", "p99")}
 
@@ -165,7 +150,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=3, help="run the producer this long, for each half of a pair")
     given = parser.parse_args()
     blocks = max(1, given.records // BLOCK)
-    with start(given.program) as node:
+    with tempfile.TemporaryDirectory() as directory, Node(given.program, Path(directory), "log.level=warn").running() as node:
         fill(node, blocks, given.codec)
         print(f"{blocks * BLOCK} records, codec {given.codec}; medians of {PAIRS}, with the range")
         met = [

@@ -23,7 +23,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import node_process
+from launcher import Node
 
 MB, DAY_MS = 10**6, 86_400_000
 GOAL_MB_PER_SECOND, GOAL_MIB = 40, 512
@@ -62,8 +62,8 @@ def write_orders(path: Path, size: int) -> int:
 def node(program: str, directory: Path) -> Iterator[str]:
     """Runs a node, and yields its address."""
     taskset = ["taskset", "-c", ",".join(map(str, CORES[1:] or CORES))]
-    with node_process.serve(program, directory, "-Dlog.level=warn", wrapper=taskset) as ready:
-        yield ready.banner["kafka"]
+    with Node(program, directory, "log.level=warn", wrapper=taskset).running() as server:
+        yield server.address
 
 
 def fill(program: str, address: str, orders: Path, partitions: int, span_ms: int) -> None:

@@ -2,12 +2,14 @@
 
 import contextlib
 import copy
-import json
 import os
 import pathlib
 import shutil
 import signal
 import subprocess
+from collections.abc import Sequence
+
+from launcher import Node, Server, memory_kib, start_together
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -65,38 +67,29 @@ class Broker:
         return [cpu_seconds(pid) for pid in self.pids]
 
     def resident_mib(self, field="VmRSS"):
-        return [resident_mib(pid, field) for pid in self.pids]
+        return [memory_kib(pid, field) / 1024 for pid in self.pids]
 
 
 class Process(Broker):
-    """A program of this project, which prints a line when it is ready."""
+    """A broker whose nodes are children of this process."""
 
-    processes: tuple[subprocess.Popen, ...] = ()
+    servers: Sequence[Server] = ()
     # Replaces the number that follows from the cores.
     workers: int | None = None
 
-    def launch(self, commands):
-        environment = os.environ | ({"TOKIO_WORKER_THREADS": str(self.workers)} if self.workers else {})
-        path = DATA / f"{self.name}.log"
-        with open(path, "ab") as log:
-            self.processes = tuple(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, env=environment) for command in commands)
-        self.ready_lines = []
-        for process in self.processes:
-            assert process.stdout
-            self.ready_lines.append(process.stdout.readline())
-            if not self.ready_lines[-1]:
-                raise RuntimeError(f"{self.name} did not start; {path} ends with: {path.read_text()[-300:].strip()}")
-        self.pids = [process.pid for process in self.processes]
+    def log(self) -> pathlib.Path:
+        return DATA / f"{self.name}.log"
+
+    def launch(self, servers: Sequence[Server]) -> None:
+        self.servers = servers
+        start_together(servers)
+        self.pids = [server.pid for server in servers]
 
     def stop(self):
-        for process in self.processes:
-            process.terminate()
-        for process in self.processes:
-            try:
-                process.wait(60)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+        for server in self.servers:
+            server.send_signal(signal.SIGTERM)
+        for server in self.servers:
+            server.wait()
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
@@ -114,7 +107,7 @@ class Ceiling(Process):
         commands = [[Build.program("ceiling"), "serve", address, self.directory / address, *flags] for address in self.addresses]
         if self.nodes > 1:
             commands[0] += ["--followers", *self.addresses[1:]]
-        self.launch(commands)
+        self.launch([Server(command, self.log()) for command in commands])
 
 
 class Highwater(Process):
@@ -122,6 +115,7 @@ class Highwater(Process):
     port = FIRST_PORT + 500
     directory = DATA / "highwater"
     settings: tuple[str, ...] = ("log.free.space.floor.bytes=0", "push.allow=127.0.0.1/32:*")
+    servers: Sequence[Node] = ()
     # Whether the nodes reach each other through proxies.
     has_proxies = False
     # Replaces the folders in `directory` if each node has a disk of its own.
@@ -136,43 +130,45 @@ class Highwater(Process):
     def proxy_address(self, node: int) -> str:
         return f"127.0.0.1:{self.port + 119 + node}"
 
-    def command(self, directory, node=1):
+    def server(self, directory: pathlib.Path, node: int, flush: str = "defaults") -> Node:
         address = self.addresses[node - 1]
         data = self.node_directories[node - 1] if self.node_directories else directory / str(node)
-        command = [self.program(), "serve", "--json", "--dir", str(data), "--http", "127.0.0.1:0"]
-        command += [word for setting in self.settings for word in ("-D", setting)]
+        settings = [*self.settings]
+        kafka: str | None = address
         if self.has_tls or self.adds_tls:
             listeners = f"SSL://{address}" if self.has_tls else f"PLAINTEXT://{address},SSL://{self.tls_addresses[node - 1]}"
-            settings = [f"listeners={listeners}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
-            command += [word for setting in settings for word in ("-D", setting)]
-        else:
-            command += ["--kafka", address]
-        if self.has_proxies:
-            command += ["--peer", self.peer_address(node)]
+            settings += [f"listeners={listeners}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
+            kafka = None
+        if flush != "defaults":
+            settings.append(f"log.flush.mode={flush}")
+
         listed = self.proxy_address if self.has_proxies else self.peer_address
         peers = [f"{number}={listed(number)}" for number in range(1, self.nodes + 1)]
-        return command + ["--id", str(node), "--nodes", ",".join(peers)]
+        flags = ["--id", str(node), "--nodes", ",".join(peers)]
+        if self.has_proxies:
+            flags += ["--peer", self.peer_address(node)]
+
+        environment = os.environ | ({"TOKIO_WORKER_THREADS": str(self.workers)} if self.workers else {})
+        return Node(self.program(), data, *settings, flags=flags, kafka=kafka, log=self.log(), env=environment)
 
     def start(self, flush):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.run(flush)
 
     def run(self, flush):
-        mode = [] if flush == "defaults" else ["-D", f"log.flush.mode={flush}"]
-        self.launch([*self.command(self.directory, node + 1), *mode] for node in range(self.nodes))
+        self.launch([self.server(self.directory, node, flush) for node in range(1, self.nodes + 1)])
 
     def http_addresses(self) -> list[str]:
-        return [json.loads(line)["http"] for line in self.ready_lines]
+        return [server.http for server in self.servers]
 
     def kill(self):
-        for process in self.processes:
-            process.kill()
-            process.wait(60)
+        for server in self.servers:
+            server.kill()
 
     def first_ack(self):
         directory = DATA / "first"
         shutil.rmtree(directory, ignore_errors=True)
-        return first_ack(self.address, self.command(directory))
+        return first_ack(self.address, self.server(directory, 1).command)
 
 
 class Before(Highwater):
@@ -260,9 +256,3 @@ def first_ack(address, command):
 def cpu_seconds(pid):
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / TICKS
-
-
-def resident_mib(pid, field="VmRSS"):
-    for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith(f"{field}:"):
-            return int(line.split()[1]) / 1024

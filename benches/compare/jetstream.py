@@ -5,6 +5,7 @@ import shutil
 import subprocess
 
 from brokers import DATA, FIRST_PORT, HERE, Process
+from launcher import Server
 
 PROGRAM = DATA / "nats-server"
 
@@ -25,6 +26,7 @@ class Nats(Process):
         """Does not wait for the nodes: only a client can tell when JetStream is ready."""
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir()
+        self.servers = []
         peers = [f"127.0.0.1:{self.port + 10 + number}" for number in range(self.nodes)]
         for node, (address, peer) in enumerate(zip(self.addresses, peers), start=1):
             config = {
@@ -35,9 +37,10 @@ class Nats(Process):
             }
             path = self.directory / f"{node}.conf"
             path.write_text(json.dumps(config, indent=1))
-            with open(DATA / f"{self.directory.name}.log", "ab") as log:
-                self.processes += (subprocess.Popen([PROGRAM, "--config", path], stderr=log),)
-        self.pids = [process.pid for process in self.processes]
+            server = Server([PROGRAM, "--config", path], DATA / f"{self.directory.name}.log")
+            server.launch()
+            self.servers = [*self.servers, server]
+        self.pids = [server.pid for server in self.servers]
 
 
 class FlushedNats(Nats):

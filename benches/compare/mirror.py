@@ -23,6 +23,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from brokers import DATA, FIRST_PORT, HERE, TARGET, Broker, Build, Highwater, Kafka
+from launcher import memory_kib
 from load import create, run, stream
 
 TOPIC = "bench"
@@ -39,8 +40,7 @@ Copier = Callable[[Broker, Broker], contextlib.AbstractContextManager[int | None
 
 
 class Target(Highwater):
-    def command(self, directory: pathlib.Path, node: int = 1) -> list[str]:
-        return [*super().command(directory, node), "-D", "mirror.allow=127.0.0.1/32:*"]
+    settings = (*Highwater.settings, "mirror.allow=127.0.0.1/32:*")
 
 
 class Source(Highwater):
@@ -133,8 +133,7 @@ def wait_for(target: Broker, count: int) -> tuple[float, int]:
 
 
 def peak_mib(pid: int) -> float:
-    lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM:")) / 1024
+    return memory_kib(pid, "VmHWM") / 1024
 
 
 def fill(broker: Broker, partitions: int) -> dict[str, float]:

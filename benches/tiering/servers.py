@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import node_process
+import launcher
 
 KEY, SECRET, BUCKET = "bench-key", "bench-secret", "bench"
 # The benchmark has a network namespace of its own, so all ports are free.
@@ -138,18 +138,10 @@ class Proxy:
         os.close(writer)
 
 
-class Node:
-    """A running node."""
-
-    def __init__(self, program: str, pid: int, directory: Path, banner: dict[str, Any]) -> None:
-        self.program, self.pid, self.directory, self.kafka, self.http = program, pid, directory, banner["kafka"], banner["http"]
-
-    def command(self, *arguments: str) -> list[str]:
-        return [self.program, *arguments, "--bootstrap", self.kafka]
-
+class Node(launcher.Node):
     def run(self, *arguments: str) -> Any:
         """Runs a command, and returns the last object that it has printed."""
-        done = subprocess.run(self.command(*arguments, "--json"), capture_output=True)
+        done = subprocess.run(self.client_command(*arguments, "--json"), capture_output=True)
         if done.returncode:
             sys.exit(f"highwater {' '.join(arguments)}: {done.stderr.decode()}")
         return json.loads(done.stdout.splitlines()[-1]) if done.stdout else None
@@ -159,7 +151,7 @@ class Node:
             return next(float(line.split()[1]) for line in page if line.startswith(f"{name} ".encode()))
 
     def peak_mib(self) -> float:
-        return int(Path(f"/proc/{self.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
+        return launcher.memory_kib(self.pid, "VmHWM") / 1024
 
     @functools.cached_property
     def tiered_log(self) -> Path:
@@ -174,13 +166,11 @@ class Node:
         return total
 
 
-@contextlib.contextmanager
-def node(program: str, directory: Path, *flags: str, port: int = MINIO_PORT) -> Iterator[Node]:
+def node(program: str, directory: Path, *flags: str, port: int = MINIO_PORT) -> contextlib.AbstractContextManager[Node]:
     settings = [f"remote.endpoint=http://127.0.0.1:{port}", "log.level=warn", "log.retention.check.interval.ms=500"]
     arguments = ["--bucket", f"s3://{BUCKET}", *(f"-D{setting}" for setting in settings), *flags]
     keys = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
-    with node_process.serve(program, directory, *arguments, env=keys, end=signal.SIGTERM) as ready:
-        yield Node(program, ready.pid, directory, ready.banner)
+    return Node(program, directory, flags=arguments, env=keys).running(end=signal.SIGTERM)
 
 
 @contextlib.contextmanager

@@ -64,7 +64,7 @@ def write(node: Node, topic: str, size: int) -> tuple[int, int]:
 
     fillers = [random.randbytes(RECORD_BYTES // 2).hex()[17:].encode() + b"\n" for _ in range(MB // RECORD_BYTES)]
     numbers, written, crc = itertools.count(), 0, 0
-    with subprocess.Popen(node.command("produce", topic, "-X", "compression.type=none"), stdin=subprocess.PIPE) as producer:
+    with subprocess.Popen(node.client_command("produce", topic, "-X", "compression.type=none"), stdin=subprocess.PIPE) as producer:
         assert producer.stdin
         while written < size:
             wait_until("the node frees its disk", has_room)
@@ -79,7 +79,7 @@ def write(node: Node, topic: str, size: int) -> tuple[int, int]:
 def read(node: Node, topic: str) -> tuple[int, int]:
     """Returns the bytes and the CRC of all records."""
     size, crc = 0, 0
-    with subprocess.Popen(node.command("consume", topic, "--exit", "--format", "%v\\n"), stdout=subprocess.PIPE) as consumer:
+    with subprocess.Popen(node.client_command("consume", topic, "--exit", "--format", "%v\\n"), stdout=subprocess.PIPE) as consumer:
         assert consumer.stdout
         while lines := consumer.stdout.read(MIB):
             size, crc = size + len(lines), zlib.crc32(lines, crc)

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 import clients
+from launcher import memory_kib
 from nodes import IDS, Cluster, Node, started, wait_until
 
 # Nine weeks, and a whole number of weeks later, because segments roll weekly.
@@ -61,9 +62,10 @@ def idle_costs(clusters: list[Cluster], seconds: int) -> list[Costs]:
 
 def sizes(cluster: Cluster) -> Costs:
     """Returns the sums of all nodes."""
-    files = [path for node in cluster.nodes for path in node.dir.rglob("*")]
+    files = [path for node in cluster.nodes for path in node.directory.rglob("*")]
     return {
-        "memory, KiB": sum(node.memory_kib() for node in cluster.nodes),
+        # Leaves out what the kernel can reclaim.
+        "memory, KiB": sum(memory_kib(node.pid, "RssAnon") for node in cluster.nodes),
         "open files": sum(node.open_files() for node in cluster.nodes),
         "files": len(files),
         "disk, KiB": sum(path.stat().st_blocks for path in files) / 2,
@@ -82,9 +84,11 @@ def restart_costs(clusters: list[Cluster]) -> list[Costs]:
 
 
 def restart(node: Node) -> Costs:
-    node.stop()
+    status = node.stop()
+    assert status == 0, node.read_log()[-2000:]
+
     begun = time.monotonic()
-    node.start()
+    node.launch()
     wait_until("a restart", node.is_ready)
     return {"restart, processor ms": node.processor_ms(), RESTART_TIME: (time.monotonic() - begun) * 1000}
 

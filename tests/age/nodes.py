@@ -10,6 +10,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import launcher
 from memory_cgroup import cgroup, inside
 
 IDS = (1, 2, 3)
@@ -41,56 +42,37 @@ def wait_until(what: str, holds: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
-class Node:
+class Node(launcher.Node):
     def __init__(self, node_id: int, network: str, binary: Path, folder: Path, group: Path) -> None:
         self.host = f"{network}.{node_id}"
-        self.dir = folder / f"node-{node_id}"
-        self.log = folder / f"node-{node_id}.log"
+        wrapper = [*inside(group), "env"]
+        wrapper += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
+        wrapper += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
 
-        self.command = [*inside(group), "env"]
-        self.command += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
-        self.command += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
-        self.command += [str(binary), "serve", "--id", str(node_id), "--dir", str(self.dir), "--http", f"{self.host}:8080"]
-        self.command += ["--nodes", ",".join(f"{other}={network}.{other}:9093" for other in IDS)]
-        for setting in [*SETTINGS, f"listeners=PLAINTEXT://{self.host}:9092,SASL_PLAINTEXT://{self.host}:9094"]:
-            self.command += ["-D", setting]
-        self.start()
-
-    def start(self) -> None:
-        with self.log.open("a") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def stop(self) -> None:
-        self.process.terminate()
-        assert self.process.wait(DEADLINE_SECONDS) == 0, self.log.read_text()[-2000:]
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
+        data = folder / f"node-{node_id}"
+        settings = [*SETTINGS, f"listeners=PLAINTEXT://{self.host}:9092,SASL_PLAINTEXT://{self.host}:9094"]
+        flags = ["--id", str(node_id), "--nodes", ",".join(f"{other}={network}.{other}:9093" for other in IDS)]
+        super().__init__(binary, data, *settings, flags=flags, kafka=None, http=f"{self.host}:8080", wrapper=wrapper, log=data.with_suffix(".log"))
 
     def is_ready(self) -> bool:
-        assert self.process.poll() is None, f"{self.host} ended with {self.process.returncode}: {self.log.read_text()[-2000:]}"
+        assert self.process
+        assert self.process.poll() is None, f"{self.host} ended with {self.process.returncode}: {self.read_log()[-2000:]}"
         try:
             return bool(self.get("/readyz"))
         except OSError:
             return False
 
     def get(self, path: str) -> bytes:
-        with HTTP.open(f"http://{self.host}:8080{path}", timeout=DEADLINE_SECONDS) as answer:
+        with HTTP.open(f"http://{self.http}{path}", timeout=DEADLINE_SECONDS) as answer:
             return bytes(answer.read())
 
-    def memory_kib(self) -> int:
-        """Leaves out what the kernel can reclaim."""
-        lines = Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
-        return next(int(line.split()[1]) for line in lines if line.startswith("RssAnon"))
-
     def open_files(self) -> int:
-        return len(os.listdir(f"/proc/{self.process.pid}/fd"))
+        return len(os.listdir(f"/proc/{self.pid}/fd"))
 
     def processor_ms(self) -> float:
         """Reads the processor clock of the process. The ticks in /proc have 10 ms, a tenth of a start."""
         clock = ctypes.c_int()
-        assert LIBC.clock_getcpuclockid(self.process.pid, ctypes.byref(clock)) == 0
+        assert LIBC.clock_getcpuclockid(self.pid, ctypes.byref(clock)) == 0
         return time.clock_gettime(clock.value) * 1000
 
 
@@ -129,6 +111,7 @@ def started(network: str, binary: Path) -> Iterator[Cluster]:
             group = stack.enter_context(cgroup(f"highwater-age-{os.getpid()}-{network}.{node_id}", MEMORY_BYTES))
             node = Node(node_id, network, binary, folder, group)
             stack.callback(node.kill)
+            node.launch()
             cluster.nodes.append(node)
         cluster.wait_until_healthy()
         yield cluster

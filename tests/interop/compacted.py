@@ -25,8 +25,7 @@ sys.path += [str(HERE / "groups"), str(HERE / "python")]
 import waiting  # noqa: E402
 from clients import CLIENTS, INSTALLED  # noqa: E402
 from group import Failed, Member  # noqa: E402
-
-from broker import Broker  # noqa: E402
+from launcher import Node, node_in  # noqa: E402
 
 NAMES = [
     "java-4.4", "java-3.9", "confluent-kafka", "kcat", "kafka-python", "kafka-python-2.0", "aiokafka", "franz-go", "sarama",
@@ -83,13 +82,13 @@ def prepare_topic(binary: str, address: str, producer: Producer) -> None:
     highwater("topic", "alter", TOPIC, "--set", "max.compaction.lag.ms=1d")
 
 
-def fetches(broker: Broker) -> int:
+def fetches(broker: Node) -> int:
     with urllib.request.urlopen(f"http://{broker.http}/metrics") as response:
         page = response.read().decode()
     return int(re.findall(r'highwater_requests_total\{api="Fetch"\} (\d+)', page)[0])
 
 
-def check_reader(reader: Member, broker: Broker, producer: Producer) -> None:
+def check_reader(reader: Member, broker: Node, producer: Producer) -> None:
     def check_that_it_runs() -> None:
         if reader.process.poll() is not None:
             raise Failed(f"the client has ended: {reader.errors.get()[-500:]}")
@@ -117,9 +116,7 @@ def run(binary: str, name: str) -> None:
     """Tests a client on a node of its own, so that all fetches there are this client's."""
     with contextlib.ExitStack() as running:
         folder = running.enter_context(tempfile.TemporaryDirectory())
-        broker = Broker(binary, folder, *SETTINGS)
-        broker.start()
-        running.callback(broker.kill)
+        broker = running.enter_context(node_in(binary, folder, *SETTINGS).running())
 
         producer = Producer({"bootstrap.servers": broker.address, "compression.type": "gzip", "linger.ms": 1000, "log_level": 0})
         prepare_topic(binary, broker.address, producer)

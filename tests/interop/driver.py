@@ -35,7 +35,7 @@ import threading
 import time
 import uuid
 
-from broker import Cluster
+from launcher import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 INSTALLED = HERE.parent.parent / "target" / "interop"

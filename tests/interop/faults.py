@@ -10,9 +10,8 @@ import time
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, ClusterMetadata
+from launcher import Cluster
 from network import Network
-
-from broker import Cluster
 
 KINDS = ("kill", "pause", "cut", "move")
 DEADLINE_S = 60
@@ -48,10 +47,10 @@ class Faults:
         self.cluster.start()
 
     def pause(self, node: int) -> None:
-        process = self.cluster.brokers[node].process
-        process.send_signal(signal.SIGSTOP)
+        broker = self.cluster.brokers[node]
+        broker.send_signal(signal.SIGSTOP)
         self.wait_for_failover(node)
-        process.send_signal(signal.SIGCONT)
+        broker.send_signal(signal.SIGCONT)
 
     def cut(self, node: int) -> None:
         self.network.cut(node)

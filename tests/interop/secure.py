@@ -19,8 +19,7 @@ sys.path += [str(HERE / "groups"), str(HERE / "python")]
 import clients as members  # noqa: E402
 from driver import CLIENTS, HELPER, Client, record, same, write  # noqa: E402
 from group import Member  # noqa: E402
-
-from broker import Broker  # noqa: E402
+from launcher import Node  # noqa: E402
 
 USER, PASSWORD = "app", "a long password, with a comma"
 DEADLINE_S = 60
@@ -46,9 +45,9 @@ def ways(tls):
 def start_broker(binary, folder):
     tls = folder / "tls"
     subprocess.run([binary, "certificates", tls, "--nodes", "localhost", "--client", USER], check=True, capture_output=True)
-    return tls, Broker(
+    return tls, Node(
         binary,
-        folder,
+        folder / "data",
         "listeners=SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
         "listener.name.sasl_plaintext.sasl.enabled.mechanisms=PLAIN",
         f"ssl.keystore.location={tls}/localhost",
@@ -60,6 +59,7 @@ def start_broker(binary, folder):
         f"security.admin.password={PASSWORD}",
         "group.initial.rebalance.delay.ms=0",
         kafka=None,
+        log=folder / "log",
     )
 
 
@@ -115,15 +115,12 @@ def main(binary):
         folder = pathlib.Path(folder)
         file = write(folder / "records.json", RECORDS)
         tls, broker = start_broker(binary, folder)
-        broker.start()
-        try:
+        with broker.running():
             for way, (listener, settings) in ways(tls).items():
                 security = folder / "security.json"
                 security.write_text(json.dumps({"security.protocol": listener, **settings}))
                 os.environ["INTEROP_SECURITY"] = str(security)
                 run(way, broker.listeners[listener], file)
-        finally:
-            broker.kill()
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from broker import Broker
+from launcher import node_in
 
 TOOLS = pathlib.Path(__file__).resolve().parent.parent.parent / "target" / "interop" / "tools"
 ADMIN, PASSWORD = "admin", "admin's password"
@@ -125,13 +125,9 @@ def main(binary):
         folder = pathlib.Path(folder)
         subprocess.run([binary, "certificates", folder / "tls", "--nodes", "localhost"], check=True, capture_output=True)
         os.environ["HIGHWATER_ADMIN"], os.environ["HIGHWATER_ADMIN_PASSWORD"] = ADMIN, PASSWORD
-        broker = Broker(binary, folder, arguments=["--tls", folder / "tls" / "localhost"])
-        broker.start()
-        try:
+        with node_in(binary, folder, flags=["--tls", folder / "tls" / "localhost"]).running() as broker:
             admin, user = Tools(broker.address, folder, ADMIN, PASSWORD), Tools(broker.address, folder, USER, FIRST)
             secure(admin, user, Kcat(broker.address, folder / "tls" / "ca.crt"))
-        finally:
-            broker.kill()
     print("Apache Kafka's tools manage users, ACLs and quotas")
 
 

@@ -30,9 +30,8 @@ from collections.abc import Iterable
 from confluent_kafka import Consumer, IsolationLevel, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 from faults import KINDS, Faults
+from launcher import Cluster
 from network import Network
-
-from broker import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 INSTALLED = HERE.parent.parent / "target" / "interop"
@@ -241,7 +240,7 @@ def main() -> None:
     network = Network(NODES)
     directory = pathlib.Path(tempfile.mkdtemp(prefix="transactions-"))
     print(f"seed {given.seed}; a failure leaves logs and data in {directory}", flush=True)
-    cluster = Cluster(given.binary, directory, NODES, *SETTINGS, network=network)
+    cluster = Cluster(given.binary, directory, NODES, *SETTINGS, host=network.address, wrapper=network.enter)
     faults = Faults(given.binary, cluster, network, given.seed, long_share=0.2 if is_long else 0)
     plan = list(given.faults) * (8 if is_long else 1)
     faults.random.shuffle(plan)

@@ -5,11 +5,10 @@ import os
 import shutil
 import subprocess
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-import node_process
+import launcher
 from memory_cgroup import cgroup, inside
 
 KAFKA_PORT = 9092
@@ -47,23 +46,23 @@ class Cluster:
 def started(binary: Path, folder: Path, node_count: int, limit_bytes: int) -> Iterator[Cluster]:
     """Leaves only the nodes' logs in the folder."""
     hosts = {node_id: f"127.0.0.{10 + node_id}" for node_id in range(1, node_count + 1)}
-    flags = [word for setting in SETTINGS for word in ("-D", setting)]
-    if node_count > 1:
-        flags += ["--nodes", ",".join(f"{node_id}={host}:{PEER_PORT}" for node_id, host in hosts.items())]
+    peers = ",".join(f"{node_id}={host}:{PEER_PORT}" for node_id, host in hosts.items())
 
     with contextlib.ExitStack() as stack:
-
-        def start(node_id: int) -> Node:
-            host = hosts[node_id]
+        nodes, servers = [], []
+        for node_id, host in hosts.items():
             data = folder / f"node-{node_id}"
             stack.callback(shutil.rmtree, data, ignore_errors=True)
             group = stack.enter_context(cgroup(f"highwater-memory-{os.getpid()}-{node_id}", limit_bytes))
 
-            addresses = ["--id", str(node_id), "--kafka", f"{host}:{KAFKA_PORT}", "--http", f"{host}:{HTTP_PORT}"]
-            serving = node_process.serve(str(binary), data, *flags, addresses=addresses, wrapper=inside(group), log=data.with_suffix(".log"))
-            return Node(node_id, host, stack.enter_context(serving).pid, group)
+            flags = ["--id", str(node_id), "--nodes", peers] if node_count > 1 else ["--id", str(node_id)]
+            kafka, http = f"{host}:{KAFKA_PORT}", f"{host}:{HTTP_PORT}"
+            server = launcher.Node(binary, data, *SETTINGS, flags=flags, kafka=kafka, http=http, wrapper=inside(group), log=data.with_suffix(".log"))
+            stack.callback(server.kill)
+            server.launch()
+            servers.append(server)
+            nodes.append(Node(node_id, host, server.pid, group))
 
-        # A node is ready only once it has reached the others.
-        with ThreadPoolExecutor(node_count) as pool:
-            nodes = list(pool.map(start, hosts))
+        for server in servers:
+            server.wait_until_ready()
         yield Cluster(binary, nodes)

@@ -3,9 +3,8 @@
 import os
 from pathlib import Path
 
+from launcher import free_port
 from support import INSTALLED, JAVA, Pipeline, Process
-
-from broker import free_port
 
 CLUSTER_ID = "Hh1ghwaterRehearsalAAA"
 

@@ -4,9 +4,8 @@ import getpass
 from typing import Any
 
 import pymysql
+from launcher import free_port
 from support import INSTALLED, Pipeline, debian_environment
-
-from broker import free_port
 
 
 class MariaDb:

@@ -14,8 +14,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import waiting
-
-from broker import Broker, Cluster
+from launcher import Cluster, node_in
 
 ROOT = Path(__file__).resolve().parents[2]
 INSTALLED = ROOT / "target/pipelines"
@@ -103,10 +102,10 @@ class Pipeline:
             self.broker = self.cluster.brokers[1]
             cleanup.callback(self.cluster.end)
         else:
-            self.broker = Broker(os.environ["HIGHWATER"], folder / "broker", *settings)
-            cleanup.callback(lambda: self.broker.process and self.broker.kill())
+            self.broker = node_in(os.environ["HIGHWATER"], folder / "broker", *settings)
+            cleanup.callback(self.broker.kill)
         (self.cluster or self.broker).start()
-        self.address = str((self.cluster or self.broker).address)
+        self.address = (self.cluster or self.broker).address
 
     def start(self, name: str, *command: object, **options: Any) -> Process:
         """Starts a process that is killed at the end of the run. The options are those of Popen."""

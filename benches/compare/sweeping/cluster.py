@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import volume
+from launcher import Node
 
 from sweeping import hosts
 from sweeping.draw import Draw
-from sweeping.processes import TIMEOUT_S, Process, read_line, run, started
+from sweeping.processes import TIMEOUT_S, run
 
 TOPIC = "load"
 KAFKA_PORT = 9092
@@ -34,7 +35,7 @@ class Cluster:
     draw: Draw
     disks: list[Path]
     logs: Path
-    nodes: dict[int, Process] = field(default_factory=dict)
+    nodes: dict[int, Node] = field(default_factory=dict)
 
     @property
     def bootstrap(self) -> str:
@@ -115,30 +116,31 @@ def running(binary: Path, draw: Draw, disks: list[Path], logs: Path) -> Iterator
 
     with contextlib.ExitStack() as cleanup:
         for node in nodes:
-            cluster.nodes[node] = cleanup.enter_context(started(serve_command(cluster, node), logs / f"node-{node}.log"))
+            cluster.nodes[node] = create_node(cluster, node)
+            cleanup.callback(cluster.nodes[node].kill)
+            cluster.nodes[node].launch()
         # A killed node ends only after its syncs.
         cleanup.callback(volume.set_limits, disks, volume.UNLIMITED)
 
-        for node, process in cluster.nodes.items():
-            read_line(process, f"node {node}")
+        for server in cluster.nodes.values():
+            server.wait_until_ready(TIMEOUT_S)
         run(*cluster.command("cluster", "health", "--wait", REST_TIMEOUT_S))
         create_topic(cluster)
         yield cluster
 
 
-def serve_command(cluster: Cluster, node: int) -> list[object]:
+def create_node(cluster: Cluster, node: int) -> Node:
     draw = cluster.draw
     host = hosts.address(node)
     peers = ",".join(f"{peer}={hosts.address(peer)}:{PEER_PORT}" for peer in range(1, draw.nodes + 1))
-
-    command: list[object] = [*hosts.enter(node), "env", f"TOKIO_WORKER_THREADS={draw.workers}", cluster.binary, "serve", "--json"]
-    command += ["--id", node, "--nodes", peers, "--dir", cluster.directory(node)]
-    command += ["--kafka", f"{host}:{KAFKA_PORT}", "--http", f"{host}:{HTTP_PORT}"]
-    for setting in SETTINGS:
-        command += ["-D", setting]
+    flags = ["--id", str(node), "--nodes", peers]
     if draw.has_tls:
-        command += ["--tls", cluster.certificates(node)]
-    return command
+        flags += ["--tls", str(cluster.certificates(node))]
+
+    wrapper = [*hosts.enter(node), "env", f"TOKIO_WORKER_THREADS={draw.workers}"]
+    kafka, http = f"{host}:{KAFKA_PORT}", f"{host}:{HTTP_PORT}"
+    log = cluster.logs / f"node-{node}.log"
+    return Node(cluster.binary, cluster.directory(node), *SETTINGS, flags=flags, kafka=kafka, http=http, wrapper=wrapper, log=log)
 
 
 def create_topic(cluster: Cluster) -> None:

@@ -136,7 +136,7 @@ def watch(cluster: Cluster, producer: Client, end_s: float) -> tuple[float, str 
     begin_s = time.monotonic()
     ticks = processor.ticks()
     client_s = cpu_seconds(producer.process.pid)
-    pids = [process.pid for process in (producer.process, *cluster.nodes.values())]
+    pids = [producer.process.pid, *(node.pid for node in cluster.nodes.values())]
     waits_s = processor.waits_s(pids)
 
     congested = 0

@@ -3,6 +3,7 @@
 import contextlib
 import math
 import random
+import signal
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -48,7 +49,7 @@ def check(cluster: Cluster, producer: Client, rate: float, flush_s: float) -> Ve
 
         ticks = processor.ticks()
         killed = time.monotonic()
-        cluster.nodes[leader].kill()
+        cluster.nodes[leader].send_signal(signal.SIGKILL)
         took_s = await_writes(connections, killed + limit_s + GRACE_S) - killed
 
     figures = f"{took_s:.2f} s (limit {limit_s:.2f}) after killing node {leader}, cpu {processor.busy_share(ticks):.0%}"

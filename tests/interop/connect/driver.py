@@ -19,8 +19,7 @@ sys.path.insert(0, __file__.rsplit("/", 2)[0])
 
 from confluent_kafka import Consumer, IsolationLevel, KafkaError, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, ConfigResource, OffsetSpec, ResourceType  # noqa: E402
-
-from broker import Broker, free_port  # noqa: E402
+from launcher import free_port, node_in  # noqa: E402
 
 JARS = pathlib.Path(__file__).resolve().parents[3] / "target" / "interop" / "connect"
 DEADLINE = 60
@@ -261,7 +260,7 @@ def main():
     parser.add_argument("--exactly-once", action="store_true", help="run the worker with exactly.once.source.support=enabled")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
-        broker = Broker(given.binary, directory, "group.initial.rebalance.delay.ms=200")
+        broker = node_in(given.binary, directory, "group.initial.rebalance.delay.ms=200")
         broker.start()
         test = Test(broker, pathlib.Path(directory), given.exactly_once)
         try:

@@ -17,8 +17,7 @@ sys.path[:0] = [INTEROP, f"{INTEROP}/python"]
 
 from clients import CLIENTS, MIGRATIONS, ONCE  # noqa: E402
 from group import FIRST_JOIN_DEADLINE, Failed, Group  # noqa: E402
-
-from broker import Cluster  # noqa: E402
+from launcher import Cluster  # noqa: E402
 
 PARTITIONS, GROWN = 6, 8
 # They wait for much of their time. But with five groups on one core, a JVM needs more than a minute to start.
@@ -92,7 +91,7 @@ def migration(group, old, new):
 def warnings_of(cluster: Cluster) -> list[str]:
     warnings = []
     for node, broker in cluster.brokers.items():
-        lines = broker.log.read_text().splitlines()
+        lines = broker.read_log().splitlines()
         warnings += [f"node {node}: {line}" for line in lines if '"level":"INFO"' not in line]
     return warnings
 

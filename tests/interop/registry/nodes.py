@@ -13,8 +13,7 @@ from typing import Any
 
 from cases import Job
 from confluent_kafka.admin import AdminClient, NewTopic, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
-
-from broker import Cluster
+from launcher import Cluster
 
 ADMIN, PASSWORD = "admin", "a long password: with a colon"
 SETTINGS = [f"security.admin={ADMIN}", f"security.admin.password={PASSWORD}", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]
@@ -35,7 +34,7 @@ class Nodes:
 
         self.cluster = Cluster(binary, folder, 3, *SETTINGS)
         for broker in self.cluster.brokers.values():
-            broker.command += ["--tls", self.tls / "127.0.0.1"]
+            broker.command += ["--tls", str(self.tls / "127.0.0.1")]
 
     def url(self, number: int) -> str:
         """Returns the URL of a node. Any number names one, and its two neighbours name the others."""

@@ -5,9 +5,8 @@ import subprocess
 from typing import Protocol
 
 from clients import ROOT
+from launcher import Cluster
 from relay import Relay
-
-from broker import Cluster
 
 NODES = (1, 2, 3)
 SETTINGS = [
@@ -57,15 +56,13 @@ class Highwater:
         self.cluster.start()
 
     def stop_node(self, node: int) -> None:
-        broker = self.cluster.brokers[node]
-        broker.process.terminate()
-        broker.process.wait()
+        self.cluster.brokers[node].stop()
 
     def start_node(self, node: int) -> None:
         self.cluster.brokers[node].start()
 
     def process_id(self, node: int) -> int:
-        return self.cluster.brokers[node].process.pid
+        return self.cluster.brokers[node].pid
 
     def end(self) -> None:
         self.cluster.end()

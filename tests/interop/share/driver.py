@@ -16,9 +16,8 @@ from pathlib import Path
 import checker
 import tool
 from group import PARTITIONS, Group
+from launcher import Cluster
 from workers import PROGRAMS, Failure
-
-from broker import Cluster
 
 # The partitions of a worker that was killed go to others when its session ends.
 SETTINGS = [

@@ -13,9 +13,8 @@ from pathlib import Path
 import topics
 import view
 from confluent_kafka import Producer
+from launcher import Node
 from support import Pipeline, Process, check, check_equal, check_page, pipeline, say
-
-from broker import Broker
 
 HERE = Path(__file__).resolve().parent
 BATCH = [sys.executable, HERE / "batch.py", "views", "lake/views", "views.db"]
@@ -102,7 +101,7 @@ def main(run: Pipeline) -> str:
     live = run.start("live", *count_live, "views.db")
     archive = ["archive", "views", "--to", "lake/views", "--every", "300ms", "--json", "-b", run.address]
     archiver = run.start("archive", os.environ["HIGHWATER"], *archive)
-    victims: list[tuple[str, Process | Broker]] = [("archiver", archiver), ("live counter", live), ("broker", run.broker)]
+    victims: list[tuple[str, Process | Node]] = [("archiver", archiver), ("live counter", live), ("broker", run.broker)]
     for name, victim in 2 * victims:
         traffic.until_archived(archiver, traffic.total + traffic.random.randrange(100, 600))
         victim.kill()

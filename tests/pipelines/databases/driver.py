@@ -15,10 +15,9 @@ from typing import Any
 
 import psycopg2
 import topics
+from launcher import free_port
 from mariadb_server import MariaDb
 from support import INSTALLED, JAVA, Pipeline, check, check_equal, check_page, configured, debian_environment, pipeline, say
-
-from broker import free_port
 
 HERE = Path(__file__).resolve().parent
 TABLES = ["customers", "orders"]

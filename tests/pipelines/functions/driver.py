@@ -10,9 +10,8 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
+from launcher import free_port
 from support import Pipeline, check, check_equal, check_page, pipeline, say
-
-from broker import free_port
 
 HERE = Path(__file__).resolve().parent
 PRODUCTS = 151

@@ -8,11 +8,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+from launcher import free_port
 from mariadb_server import MariaDb
 from pymongo import MongoClient, ReplaceOne
 from support import INSTALLED, Pipeline, check, check_equal, check_page, pipeline, say
-
-from broker import free_port
 
 HERE = Path(__file__).resolve().parent
 ROWS = 2000

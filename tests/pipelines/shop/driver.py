@@ -14,10 +14,9 @@ from typing import Any
 from urllib.request import Request, urlopen
 
 from browser import SEARCHES, Event, LivePage, Site, Visitor
+from launcher import free_port
 from playwright.sync_api import sync_playwright
 from support import INSTALLED, ROOT, Pipeline, check, check_equal, check_page, configured, pipeline, say
-
-from broker import free_port
 
 HERE = Path(__file__).resolve().parent
 PAGE = ROOT / "docs/pipelines/shop.md"

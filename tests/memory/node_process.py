@@ -1,1 +1,0 @@
-../../benches/node_process.py
