@@ -23,7 +23,7 @@ if sys.stdin.readline():
     fcntl.ioctl(disk, 0x8004587D, struct.pack('I', 2))
 ";
 
-/// Where Linux takes the write limit of a device. In the root group it applies to all processes.
+/// Where version 1 of cgroups takes the write limit of a device. In the root group it applies to all processes.
 const WRITE_LIMIT: &str = "/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device";
 
 /// Wrapper for a broker on such a disk: it ends the broker when the test is killed, so that the disk can be unmounted.
@@ -117,7 +117,15 @@ impl LoopDisk {
     pub fn throttle(&self, bytes_per_second: u64) {
         let device = rustix::fs::stat(self.path()).expect("it is mounted").st_dev;
         let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
-        let script = format!("echo {major}:{minor} {bytes_per_second} > {WRITE_LIMIT}");
+        let script = if fs::exists(WRITE_LIMIT).expect("looks for the file") {
+            format!("echo {major}:{minor} {bytes_per_second} > {WRITE_LIMIT}")
+        } else {
+            // Version 2 has no limits in the root group. The nodes are in the group of this process.
+            let groups = fs::read_to_string("/proc/self/cgroup").expect("reads");
+            let group = groups.lines().find_map(|line| line.strip_prefix("0::")).expect("a group of version 2");
+            let limit = if bytes_per_second == 0 { "max".to_owned() } else { bytes_per_second.to_string() };
+            format!("echo {major}:{minor} wbps={limit} > '/sys/fs/cgroup{group}/io.max'")
+        };
         run(as_root("sh").args(["-c", &script]));
     }
 
