@@ -14,33 +14,50 @@ env:
   CARGO_INCREMENTAL: 0
 
 jobs:
-  lints:
+  # The same command as .ci/run. The other jobs do only what it cannot.
+  tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    container:
+      # The installers pin packages of Debian 12.
+      image: rust:1.95.0-bookworm
+      # Tests create namespaces, mounts and cgroups, and leave killed processes for init to reap.
+      options: --privileged --cgroupns host --init
+      volumes:
+        # New loop devices appear only in the host's /dev.
+        - /dev:/dev
+        # Nodes keep their data here, which must be a real file system and not the container's overlay.
+        - /tmp
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
+    timeout-minutes: 150
     steps:
+      - name: Free disk space, since the builds and installs need about 15 GB
+        run: find /unused -mindepth 2 -delete
       - uses: actions/checkout@v4
-      - run: rustup toolchain install
-      - uses: Swatinem/rust-cache@v2
-      - run: cargo fmt --all --check
-      - run: cargo clippy --locked --workspace --all-targets
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-go@v5
         with:
-          python-version: "3.11"
-      # tests/scripts/install-tools would ask for Debian's versions of these.
-      - run: tests/scripts/apt-install kcat libfaketime nftables shellcheck strace
-      - run: rm -rf target/tools && tests/scripts/install-tools
-      - run: tests/scripts/lint
-      - run: tests/manual/links
-      - run: target/tools/bin/cargo-deny check advisories bans licenses sources
-
-  linux:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v4
-      - run: rustup toolchain install
-      - uses: Swatinem/rust-cache@v2
-      - run: cargo test --locked --workspace --no-fail-fast
+          go-version: "1.26"
+          cache: false
+      # Debian's Node.js is too old for some packages of the tests.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "20"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Install what tests/run does not install itself
+        run: |
+          git config --global --add safe.directory '*'
+          rustup toolchain install
+          tests/scripts/apt-install e2fsprogs iproute2 procps python3-venv
+      - run: tests/run
+      - name: Check the dependencies for security advisories
+        run: target/tools/bin/cargo-deny check advisories
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: target/logs
 
   macos:
     runs-on: macos-15
@@ -49,12 +66,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
-      - name: Add the tools and the loopback addresses that the tests use
-        run: |
-          brew install bash coreutils
-          echo "$(brew --prefix coreutils)/libexec/gnubin" >> "$GITHUB_PATH"
-          for host in {2..9}; do sudo ifconfig lo0 alias "127.0.0.$host"; done
-      - run: tests/portable/posix
+      - run: cargo test --locked --workspace
 
   windows:
     runs-on: windows-2025

@@ -57,7 +57,12 @@ fn every_dependency_has_a_reason() {
 #[test]
 fn images_have_the_version_of_the_toolchain() {
     let version = include_str!("../../rust-toolchain.toml").split('"').nth(1).expect("a channel");
-    for file in [include_str!("../../Dockerfile"), include_str!("../../.github/workflows/release.yml")] {
+    let files = [
+        include_str!("../../Dockerfile"),
+        include_str!("../../.github/workflows/checks.yml"),
+        include_str!("../../.github/workflows/release.yml"),
+    ];
+    for file in files {
         assert!(file.contains(&format!(" rust:{version}-")), "Rust {version} is not in {file}");
     }
 }
