@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use highwater_tests::certificates::Certificates;
 use highwater_tests::command::{CommandOutput, ERROR, NOT_FOUND, OK, USAGE, finish, spawn, spawn_with};
+use highwater_tests::loopback::unused_address;
 use highwater_tests::node::TestNode;
 use serde_json::json;
 
@@ -47,16 +48,13 @@ fn users_are_created_with_a_password_that_is_shown_once() {
 /// In a pod, the settings had 127.0.0.1, which no other pod can use.
 #[test]
 fn shown_settings_have_an_address_that_other_hosts_can_use() {
-    // A socket that does not listen keeps the port free for the node.
-    let reserved = tokio::net::TcpSocket::new_v4().expect("a socket");
-    reserved.set_reuseaddr(true).expect("sets");
-    reserved.bind(([0, 0, 0, 0], 0).into()).expect("binds");
-    let kafka = reserved.local_addr().expect("is bound");
+    let kafka = unused_address();
     let port = kafka.port();
-    let advertised = format!("127.0.0.2:{port}");
+    // The resolver takes 127.1 and 127.0.1 for 127.0.0.1. To the command, they are names of other hosts.
+    let advertised = format!("127.1:{port}");
     let _node = TestNode::builder().address(kafka).start(&[("node.advertise", &advertised)]);
 
-    for (given, shown) in [("127.0.0.1", "127.0.0.2"), ("localhost", "127.0.0.2"), ("127.0.0.3", "127.0.0.3")] {
+    for (given, shown) in [("127.0.0.1", "127.1"), ("localhost", "127.1"), ("127.0.1", "127.0.1")] {
         let done = finish(spawn(&["user", "create", given, "--show", "java"], &format!("{given}:{port}")), b"");
         assert!(done.text().starts_with(&format!("bootstrap.servers={shown}:{port}\n")), "{given}: {}", done.stderr);
     }

@@ -28,8 +28,9 @@ const EXPECTED: &[&str] = &[
 ];
 
 fn start_without_tls() -> (Cluster, Certificates) {
-    let mut cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: &[] });
-    let hosts: Vec<String> = (0..3).map(|node| cluster.peer(node).ip().to_string()).collect();
+    let mut cluster =
+        Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: &[] }).with_distinct_hosts();
+    let hosts = cluster.hosts();
     cluster.start_missing();
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
     cluster.wait_until_healthy(HEALTHY_WITHIN);
@@ -117,7 +118,7 @@ fn nodes_fall_back_to_plaintext_only_during_the_change() {
     let proxy = Arc::new(PlaintextProxy::default());
     let serving = Arc::clone(&proxy);
     std::thread::spawn(move || serving.serve(&listener, to));
-    let list = format!("cluster.nodes=1={}:{port},2={}:9093,3={}:9093", hosts[0], hosts[1], hosts[2]);
+    let list = format!("cluster.nodes=1={}:{port},{},{}", hosts[0], cluster.entry(1), cluster.entry(2));
     for (node, host) in hosts.iter().enumerate() {
         let tls = certificates.text(host);
         cluster.set_arguments(node, &["--tls", &tls, "-D", &list, "-D", "security.enforce=false"]);

@@ -65,7 +65,8 @@ fn create_topic(cluster: &Cluster) {
     cluster.wait_until_healthy(HEALTHY_WITHIN);
 }
 
-fn start(mut cluster: Cluster) -> (Cluster, Directories) {
+fn start(cluster: Cluster) -> (Cluster, Directories) {
+    let mut cluster = cluster.with_distinct_hosts();
     let dir = tempfile::tempdir().expect("a directory");
     let all = Directories { ca: TestCa::create(), dir, hosts: hosts(&cluster) };
     for node in 0..NODES {
@@ -180,7 +181,7 @@ fn a_clock_that_jumps_a_year_stops_no_running_node() {
 #[test]
 #[ignore = "needs ten seconds or more"]
 fn a_new_ca_replaces_the_old_one_in_three_steps() {
-    let mut cluster = Cluster::prepare(SETUP);
+    let mut cluster = Cluster::prepare(SETUP).with_distinct_hosts();
     let certificates = Certificates::new(&hosts(&cluster));
     for (node, host) in hosts(&cluster).iter().enumerate() {
         cluster.set_arguments(node, &["--tls", &certificates.text(host), "-D", "super.users=User:CN=orders"]);

@@ -158,7 +158,7 @@ fn a_node_that_is_lost_for_good_is_replaced_by_one_with_another_id() {
 fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     const WITH_TLS: &[(&str, &str)] =
         &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), ("cluster.balance", "auto")];
-    let mut cluster = prepare(3, WITH_TLS);
+    let mut cluster = prepare(3, WITH_TLS).with_distinct_hosts();
     let hosts: Vec<String> = (0..4).map(|node| cluster.peer(node).ip().to_string()).collect();
     let certificates = Certificates::new(&hosts);
     for (node, host) in hosts.iter().enumerate() {

@@ -2,11 +2,13 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use highwater_tests::certificates::Certificates;
+use highwater_tests::certificates::{Certificates, TestCa, in_a_year};
 use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::loopback::unused_address;
 use highwater_tests::process::raise_open_files;
 use highwater_tests::programs::binary;
 use highwater_tests::size::scaled;
@@ -16,25 +18,21 @@ const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
 /// Expected warnings about a node that is stopped, or is not let in.
 const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node", "registration rejected"];
 const WITH_TLS: &[(&str, &str)] = &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")];
+const SETUP: Setup = Setup { nodes: 3, has_network: false, disk_bytes: None, settings: WITH_TLS };
 
-fn host(cluster: &Cluster, node: usize) -> String {
-    cluster.peer(node).ip().to_string()
-}
-
-/// Presents this certificate to other nodes.
-fn present(cluster: &mut Cluster, node: usize, certificates: &Certificates, name: &str, more: &[&str]) {
-    let store = format!("ssl.keystore.location={}", certificates.text(name));
-    let ca = format!("ssl.truststore.location={}", certificates.text("ca.crt"));
+/// Presents the certificate in this directory to other nodes.
+fn present(cluster: &mut Cluster, node: usize, dir: &Path, more: &[&str]) {
+    let store = format!("ssl.keystore.location={}", dir.display());
+    let ca = format!("ssl.truststore.location={}", dir.join("ca.crt").display());
     cluster.set_arguments(node, &[&["-D", &store, "-D", &ca], more].concat());
 }
 
 /// Starts three nodes with certificates of one CA.
-fn start() -> (Cluster, Certificates) {
-    let mut cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: WITH_TLS });
-    let hosts: Vec<String> = (0..3).map(|node| host(&cluster, node)).collect();
+fn start(mut cluster: Cluster) -> (Cluster, Certificates) {
+    let hosts = cluster.hosts();
     let certificates = Certificates::new(&hosts);
     for (node, host) in hosts.iter().enumerate() {
-        present(&mut cluster, node, &certificates, host, &[]);
+        present(&mut cluster, node, &certificates.path(host), &[]);
     }
     cluster.start_missing();
     cluster.wait_until_healthy(HEALTHY_WITHIN);
@@ -44,7 +42,7 @@ fn start() -> (Cluster, Certificates) {
 #[test]
 #[ignore = "needs ten seconds or more"]
 fn nodes_form_a_cluster_restart_and_are_replaced_with_tls() {
-    let (mut cluster, _certificates) = start();
+    let (mut cluster, _certificates) = start(Cluster::prepare(SETUP).with_distinct_hosts());
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
     cluster.restart(0);
     cluster.kill(&[2]);
@@ -56,18 +54,34 @@ fn nodes_form_a_cluster_restart_and_are_replaced_with_tls() {
 
 #[test]
 fn a_certificate_is_valid_only_for_the_nodes_whose_host_it_names() {
-    let (mut cluster, certificates) = start();
-    let (first, second, third) = (host(&cluster, 0), host(&cluster, 1), host(&cluster, 2));
+    let mut cluster = Cluster::prepare(SETUP);
+    let ca = TestCa::create();
+    let dir = tempfile::tempdir().expect("a directory");
+    // For certificates, these are different hosts.
+    let [by_address, by_name] = ["127.0.0.1", "localhost"].map(|host| {
+        ca.write(&dir.path().join(host), "node", Some(host), 1, in_a_year());
+        dir.path().join(host)
+    });
+    let first_two = format!("cluster.nodes={},{}", cluster.entry(0), cluster.entry(1));
+    let list = format!("{first_two},3=localhost:{}", cluster.peer(2).port());
+    for (node, certificate) in [&by_address, &by_address, &by_name].into_iter().enumerate() {
+        present(&mut cluster, node, certificate, &["-D", &list]);
+    }
+    cluster.start_missing();
+    cluster.wait_until_healthy(HEALTHY_WITHIN);
     cluster.kill(&[2]);
+
     // The certificate of another host is noticed at the start.
-    present(&mut cluster, 2, &certificates, &second, &[]);
+    present(&mut cluster, 2, &by_address, &["-D", &list]);
     let (_, log) = cluster.start_and_fail(2);
-    assert!(log.iter().any(|line| line.contains(&format!("it does not name {third}"))), "{log:#?}");
+    assert!(log.iter().any(|line| line.contains("it does not name localhost")), "{log:#?}");
+
     // So an intruder with node 2's certificate writes a list of nodes in which node 3 is on that host.
     // The two other addresses are correct, since either node may be the controller.
-    let list = format!("cluster.nodes=1={first}:9093,2={second}:9093,3={second}:9999");
-    let peer = format!("node.peer={second}:9999");
-    present(&mut cluster, 2, &certificates, &second, &["-D", &list, "-D", &peer]);
+    let intruder = unused_address();
+    let list = format!("{first_two},3={intruder}");
+    let peer = format!("node.peer={intruder}");
+    present(&mut cluster, 2, &by_address, &["-D", &list, "-D", &peer]);
     cluster.start_during(2, || {
         let reason = "the certificate does not name the host of node 3";
         assert!(cluster.process(0).wait_for_log(reason, DEADLINE).is_some(), "node 1 rejects frames");
@@ -81,7 +95,7 @@ fn a_certificate_is_valid_only_for_the_nodes_whose_host_it_names() {
 
 #[test]
 fn strangers_get_nothing_from_the_port_for_nodes() {
-    let (cluster, certificates) = start();
+    let (cluster, certificates) = start(Cluster::prepare(SETUP));
     let (node, peer) = (cluster.process(0), cluster.peer(0));
     let tried = Command::new(binary())
         .args(["topics", "-b", &peer.to_string(), "--tls", &certificates.text("orders")])

@@ -14,7 +14,8 @@ use highwater_protocol::random::Random;
 use highwater_tests::calls;
 use highwater_tests::foreign::Numbered;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk, as_root};
-use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::loopback::unused_address;
+use highwater_tests::process::{Process, Start, pause};
 use highwater_tests::programs::binary;
 use highwater_tests::size::{Size, size};
 use highwater_tests::wire::Wire;
@@ -56,9 +57,9 @@ fn no_acknowledged_record_is_lost_by_power_cuts() {
     let disk = LoopDisk::new("power", DISK_BYTES);
     let dir = disk.path().join("data");
     let mut random = Random(SEED);
-    let process = Process::start_under(ENDS_WITH_THE_TEST, &Start { dir: &dir, settings: SETTINGS, kafka: any_port() });
     // The port stays the same, so that librdkafka reconnects.
-    let start = Start { dir: &dir, settings: SETTINGS, kafka: process.kafka() };
+    let start = Start { dir: &dir, settings: SETTINGS, kafka: unused_address() };
+    let process = Process::start_under(ENDS_WITH_THE_TEST, &start);
     let mut writer = create(process.kafka());
     let mut foreign = Numbered::start(&process.kafka().to_string(), "librdkafka", PARTITIONS);
     let mut process = Some(process);

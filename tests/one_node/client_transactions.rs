@@ -11,11 +11,12 @@ use highwater_client::{
     StartFrom, Transaction, TransactionalProducer,
 };
 use highwater_protocol::api::ApiKey;
+use highwater_tests::loopback::unused_address;
 use highwater_tests::lossy_proxy::LossyProxy;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 use highwater_tests::wait;
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 use tokio::sync::Notify;
 
 const DEADLINE: Duration = Duration::from_secs(120);
@@ -39,10 +40,8 @@ impl ProxiedTopics {
     async fn new(level: i16) -> Self {
         let listener = TcpListener::bind(any_port()).await.expect("a port");
         let address = listener.local_addr().expect("an address");
-        // The broker prints only its advertised address. It can share a port with a socket that does not listen.
-        let reserved = TcpSocket::new_v4().expect("a socket");
-        reserved.set_reuseaddr(true).and_then(|()| reserved.bind(any_port())).expect("a port");
-        let broker = reserved.local_addr().expect("an address");
+        // The broker prints only its advertised address.
+        let broker = unused_address();
         let settings = [
             ("listeners", &*format!("PLAINTEXT://{broker}")),
             ("advertised.listeners", &format!("PLAINTEXT://{address}")),

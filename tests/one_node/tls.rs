@@ -156,8 +156,12 @@ fn a_failed_connection_says_what_is_wrong() {
     let reason =
         fixture.node.process.wait_for_log("the client does not speak TLS", DEADLINE).expect("the log says why");
     assert!(reason.contains("security.protocol=SSL"), "{reason}");
-    let elsewhere = TlsNode::start(&[("listeners", "SSL://127.0.0.2:0,INSIDE://127.0.0.1:0")]);
-    elsewhere.fails(elsewhere.tls, &["--tls", &elsewhere.path("tls/orders")], "not for 127.0.0.2");
+
+    let certificate = fixture.path("elsewhere");
+    TestCa::create().write(Path::new(&certificate), "node", Some("node.example"), 1, in_a_year());
+    let ca = fixture.path("elsewhere/ca.crt");
+    let elsewhere = TlsNode::start(&[("ssl.keystore.location", &certificate), ("ssl.truststore.location", &ca)]);
+    elsewhere.fails(elsewhere.tls, &["--tls", &certificate], "not for 127.0.0.1");
 }
 
 /// A Kafka client would take a TLS alert for the length of a response.

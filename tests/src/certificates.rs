@@ -29,10 +29,12 @@ pub fn crypto_provider() -> Arc<CryptoProvider> {
 pub struct Certificates(TempDir);
 
 impl Certificates {
-    /// Creates a CA, and certificates for these nodes and for the client `orders`.
+    /// Creates a CA, and certificates for these nodes and for the client `orders`. Nodes on one host share a certificate.
     pub fn new(nodes: &[String]) -> Self {
         let all = Self(tempfile::tempdir().expect("a directory"));
-        all.run(&["--nodes", &nodes.join(","), "--client", "orders"]);
+        let mut hosts = nodes.to_vec();
+        hosts.dedup();
+        all.run(&["--nodes", &hosts.join(","), "--client", "orders"]);
         all
     }
 

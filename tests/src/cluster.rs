@@ -1,7 +1,7 @@
 //! A cluster of broker processes, and the faults that tests cause in it.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use highwater_protocol::records::batch::Batch;
 use tempfile::TempDir;
 
 use crate::loop_disk::{Cutter, ENDS_WITH_THE_TEST, LoopDisk};
-use crate::loopback::Addresses;
+use crate::loopback::ReservedPort;
 use crate::network::Network;
 use crate::process::{self, Process, Starting};
 use crate::programs::binary;
@@ -36,10 +36,6 @@ const ON_A_BUSY_HOST: &[&str] = &[
     "its links with other nodes are broken",
 ];
 
-/// Every node has its own address, so all can use the same ports.
-const KAFKA_PORT: u16 = 9092;
-const PEER_PORT: u16 = 9093;
-const HTTP_PORT: u16 = 8080;
 /// How long a partition may be without a known leader.
 const LEADER_DEADLINE: Duration = Duration::from_secs(60);
 
@@ -48,7 +44,7 @@ const LEADER_DEADLINE: Duration = Duration::from_secs(60);
 pub struct Setup {
     /// Number of nodes.
     pub nodes: usize,
-    /// Whether each node has its own network namespace, so that connections can be cut. Otherwise all use the loopback.
+    /// Whether each node has its own network namespace, so that connections can be cut. Otherwise all use 127.0.0.1.
     pub has_network: bool,
     /// Size of a disk for each node, which can lose power, fill up and be slow. Without it nodes use directories.
     pub disk_bytes: Option<u64>,
@@ -74,9 +70,22 @@ pub struct Cluster {
     addresses: Vec<IpAddr>,
     storages: Vec<Storage>,
     network: Option<Network>,
-    loopback: Addresses,
+    ports: Vec<Ports>,
     /// Log lines of processes that have ended.
     log: Vec<String>,
+}
+
+/// The ports of a node, which it keeps over restarts.
+struct Ports {
+    kafka: ReservedPort,
+    peer: ReservedPort,
+    http: ReservedPort,
+}
+
+impl Ports {
+    fn reserve() -> Self {
+        Self { kafka: ReservedPort::take(), peer: ReservedPort::take(), http: ReservedPort::take() }
+    }
 }
 
 /// Where a node stores its data.
@@ -104,11 +113,11 @@ impl Cluster {
     /// Picks addresses and directories, and starts nothing yet.
     pub fn prepare(setup: Setup) -> Self {
         let network = setup.has_network.then(|| Network::new(setup.nodes));
-        let loopback = Addresses::reserve();
-        let address = |node| network.as_ref().map_or_else(|| loopback.of(node), |network| network.address(node));
-        let storage = |node| match setup.disk_bytes {
+        let ports: Vec<Ports> = (0..setup.nodes).map(|_| Ports::reserve()).collect();
+        let address = |node| network.as_ref().map_or(Ipv4Addr::LOCALHOST.into(), |network| network.address(node));
+        let storage = |node: usize| match setup.disk_bytes {
             None => Storage::Directory(tempfile::tempdir().expect("a directory")),
-            Some(bytes) => Storage::Disk(LoopDisk::new(&format!("{}", address(node)), bytes)),
+            Some(bytes) => Storage::Disk(LoopDisk::new(&ports[node].kafka.number().to_string(), bytes)),
         };
         Self {
             processes: (0..setup.nodes).map(|_| None).collect(),
@@ -121,9 +130,24 @@ impl Cluster {
             addresses: (0..setup.nodes).map(address).collect(),
             storages: (0..setup.nodes).map(storage).collect(),
             network,
-            loopback,
+            ports,
             log: Vec::new(),
         }
+    }
+
+    /// Gives each node its own address on the loopback, so that their certificates name different hosts. Only Linux has such
+    /// addresses.
+    pub fn with_distinct_hosts(mut self) -> Self {
+        assert!(
+            self.network.is_none() && self.running().is_empty(),
+            "call this before the first start, and without a network"
+        );
+        for (address, ports) in self.addresses.iter_mut().zip(&self.ports) {
+            // The port makes the address unique among all clusters.
+            let [high, low] = ports.kafka.number().to_be_bytes();
+            *address = Ipv4Addr::new(127, 128, high, low).into();
+        }
+        self
     }
 
     /// Lets operators connect with the certificates in this directory.
@@ -154,12 +178,12 @@ impl Cluster {
 
     /// Returns the address of a node for clients.
     pub fn kafka(&self, node: usize) -> SocketAddr {
-        SocketAddr::new(self.addresses[node], KAFKA_PORT)
+        SocketAddr::new(self.addresses[node], self.ports[node].kafka.number())
     }
 
     /// Returns the address for peers.
     pub fn peer(&self, node: usize) -> SocketAddr {
-        SocketAddr::new(self.addresses[node], PEER_PORT)
+        SocketAddr::new(self.addresses[node], self.ports[node].peer.number())
     }
 
     /// Returns a node as `--nodes` and `cluster add` name it.
@@ -183,7 +207,7 @@ impl Cluster {
 
     /// Returns the address of a node's HTTP port, also before it is ready.
     pub fn http(&self, node: usize) -> SocketAddr {
-        SocketAddr::new(self.addresses[node], HTTP_PORT)
+        SocketAddr::new(self.addresses[node], self.ports[node].http.number())
     }
 
     /// Starts all stopped nodes at the same time, since each may wait for the others.
@@ -198,16 +222,14 @@ impl Cluster {
     }
 
     fn begin(&self, node: usize) -> Starting {
-        let address = self.addresses[node];
-        let mut arguments =
-            process::arguments(&self.directory(node), self.kafka(node), SocketAddr::new(address, HTTP_PORT));
+        let mut arguments = process::arguments(&self.directory(node), self.kafka(node), self.http(node));
         arguments.extend(["--id".to_owned(), (node + 1).to_string()]);
         if self.lists.get(&node).map_or(self.setup.nodes > 1, |listed| !listed.is_empty()) {
             let listed = self.lists.get(&node).cloned().unwrap_or_else(|| (0..self.setup.nodes).collect());
             let peers = listed.into_iter().map(|other| self.entry(other));
             arguments.extend(["--nodes".to_owned(), peers.collect::<Vec<_>>().join(",")]);
-            // By default a node listens on all addresses, which on the loopback belong to other nodes.
-            arguments.extend(["--peer".to_owned(), format!("{address}:{PEER_PORT}")]);
+            // A test may list a proxy or a name in place of this address.
+            arguments.extend(["--peer".to_owned(), self.peer(node).to_string()]);
         }
         // Each node has its own rack.
         arguments.extend(process::defines(&[("broker.rack", &format!("rack-{}", node + 1))]));
@@ -305,8 +327,9 @@ impl Cluster {
     /// Restarts the nodes as a larger cluster with new nodes, all on the loopback and with directories.
     pub fn grow(&mut self, nodes: usize) {
         self.kill(&self.running());
-        for node in self.setup.nodes..nodes {
-            self.addresses.push(self.loopback.of(node));
+        for _ in self.setup.nodes..nodes {
+            self.addresses.push(Ipv4Addr::LOCALHOST.into());
+            self.ports.push(Ports::reserve());
             self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
             self.processes.push(None);
             self.programs.push(binary());
@@ -384,7 +407,7 @@ impl Cluster {
         self.network.as_ref().expect("this cluster was set up with a network of its own")
     }
 
-    /// Returns the addresses that a node talks to: the other nodes, or its clients if it is the only node.
+    /// Returns the addresses that a node with its own network talks to: the other nodes, or its clients if it is the only node.
     pub fn others(&self, node: usize) -> Vec<IpAddr> {
         let others = self.addresses.iter().filter(|address| **address != self.addresses[node]);
         let others: Vec<IpAddr> = others.copied().collect();

@@ -1,58 +1,78 @@
-//! Addresses on the loopback that no other test on this host uses.
+//! Ports of 127.0.0.1 that no other test on this host uses. macOS has no other IPv4 address on its loopback.
 
-use std::collections::VecDeque;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, UdpSocket};
+use std::ops::Range;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
-use crate::wait;
+/// The kernel gives none of these to a socket that asks for any port. They are also below those of the Python tests and of Kafka.
+const PORTS: Range<u16> = 11_000..19_000;
+/// How far apart two processes with consecutive ids begin their search for free ports.
+const PORTS_BETWEEN_PROCESSES: usize = 1013;
+const PROBE_DEADLINE: Duration = Duration::from_secs(1);
 
-const MOST_NODES: u8 = 8;
-/// The last byte of an address that is in no block.
-const OUTSIDE_BLOCKS: u8 = 254;
-const BLOCK_DEADLINE: Duration = Duration::from_secs(600);
-
-/// The first addresses of the blocks that no cluster of this process has. A block that was given back is taken last, since the
-/// clients of its old cluster may still be running.
-static FREE_BLOCKS: LazyLock<Mutex<VecDeque<u8>>> =
-    LazyLock::new(|| Mutex::new((1..=u8::MAX - MOST_NODES).step_by(MOST_NODES.into()).collect()));
-
-/// A block of addresses that no other cluster on this host has. Dropping it gives it back.
-pub(crate) struct Addresses {
-    first: u8,
+/// A TCP port that no other test gets until this is dropped, also while nobody listens there.
+pub struct ReservedPort {
+    number: u16,
+    /// Holds the UDP port with the same number. The kernel allows only one such socket, whichever user asks, and closes it when
+    /// the process dies. It does not keep a node from binding the TCP port.
+    _claim: UdpSocket,
 }
 
-impl Addresses {
-    pub(crate) fn reserve() -> Self {
-        // A host with many cores runs more tests at a time than there are blocks.
-        let take = || FREE_BLOCKS.lock().expect("no panic").pop_front();
-        Self { first: wait::until_some("another cluster of this process ends", BLOCK_DEADLINE, take) }
+impl ReservedPort {
+    /// Reserves the next free port. A port that was given back comes last, since its old clients may still be running.
+    pub fn take() -> Self {
+        static NEXT: LazyLock<AtomicUsize> =
+            LazyLock::new(|| AtomicUsize::new(std::process::id() as usize * PORTS_BETWEEN_PROCESSES));
+
+        for _ in PORTS {
+            let position = NEXT.fetch_add(1, Ordering::Relaxed) % PORTS.len();
+            if let Some(port) = Self::claim(PORTS.start + position as u16) {
+                return port;
+            }
+        }
+        panic!("all ports in {PORTS:?} are in use");
     }
 
-    pub(crate) fn of(&self, node: usize) -> IpAddr {
-        assert!(node < MOST_NODES.into(), "a cluster has at most {MOST_NODES} nodes");
-        own_host(self.first + node as u8)
+    fn claim(number: u16) -> Option<Self> {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, number));
+        let claim = match UdpSocket::bind(address) {
+            Ok(claim) => claim,
+            Err(error) if error.kind() == ErrorKind::AddrInUse => return None,
+            Err(error) => panic!("cannot reserve {address}: {error}"),
+        };
+
+        // Another program may listen there, or a node that a killed test has left.
+        let probe = TcpStream::connect_timeout(&address, PROBE_DEADLINE);
+        let is_free = probe.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused);
+        is_free.then_some(Self { number, _claim: claim })
+    }
+
+    /// Returns the number of the port.
+    pub fn number(&self) -> u16 {
+        self.number
+    }
+
+    /// Returns the port as an address on 127.0.0.1.
+    pub fn address(&self) -> SocketAddr {
+        SocketAddr::from((Ipv4Addr::LOCALHOST, self.number))
     }
 }
 
-impl Drop for Addresses {
-    fn drop(&mut self) {
-        FREE_BLOCKS.lock().expect("no panic").push_back(self.first);
-    }
-}
-
-/// Returns an address where nobody listens until the caller does. A free port of 127.0.0.1 would not do: the kernel can give it
-/// to the next socket that asks for any port.
+/// Returns an address where nobody listens until the caller does. It stays reserved until this process ends.
 pub fn unused_address() -> SocketAddr {
-    // A listener on 0.0.0.0 takes its port on every address. So these are below the kernel's ports, and those of the Python tests.
-    static NEXT_PORT: AtomicU16 = AtomicU16::new(15000);
-    SocketAddr::new(own_host(OUTSIDE_BLOCKS), NEXT_PORT.fetch_add(1, Ordering::Relaxed))
+    static KEPT: Mutex<Vec<ReservedPort>> = Mutex::new(Vec::new());
+
+    let port = ReservedPort::take();
+    let address = port.address();
+    KEPT.lock().expect("no panic").push(port);
+    address
 }
 
-/// Returns an address that the id of this process makes unique.
-fn own_host(last_byte: u8) -> IpAddr {
-    let [_, _, high, low] = std::process::id().to_be_bytes();
-    // Other programs use 127.0.
-    Ipv4Addr::new(127, high | 0x80, low, last_byte).into()
+/// Returns an address of the loopback other than 127.0.0.1. macOS has only ::1, which Linux lacks if IPv6 is off.
+pub fn second_host() -> IpAddr {
+    let hosts: [IpAddr; 2] = [Ipv4Addr::new(127, 0, 0, 2).into(), Ipv6Addr::LOCALHOST.into()];
+    hosts.into_iter().find(|host| UdpSocket::bind((*host, 0)).is_ok()).expect("the loopback has a second address")
 }

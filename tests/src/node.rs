@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use crate::caller::Caller;
 use crate::calls;
+use crate::loopback::ReservedPort;
 use crate::process::{Process, Start, any_port};
 use crate::wire::Wire;
 
@@ -33,6 +34,8 @@ struct ServeCommand {
     settings: Vec<(String, String)>,
     /// The address for clients, unless the node's configuration has listeners.
     kafka: Option<SocketAddr>,
+    /// The port of the latest start, if the test has asked for any port.
+    port: Option<ReservedPort>,
 }
 
 impl TestNode {
@@ -48,7 +51,7 @@ impl TestNode {
 
     /// Returns a builder for a node with an empty directory and a free port.
     pub fn builder() -> TestNodeBuilder {
-        let command = ServeCommand { wrapper: Vec::new(), settings: Vec::new(), kafka: Some(any_port()) };
+        let command = ServeCommand { wrapper: Vec::new(), settings: Vec::new(), kafka: Some(any_port()), port: None };
         TestNodeBuilder { dir: None, command }
     }
 
@@ -71,8 +74,7 @@ impl TestNode {
         self.restart();
     }
 
-    /// Makes restarts keep the address for clients. Otherwise they take a free port, since another test may have
-    /// taken the old one meanwhile.
+    /// Makes restarts keep the address for clients. Otherwise each takes a new port.
     pub fn keep_address(&mut self) {
         assert!(self.command.kafka.is_some(), "the listeners of this node decide its address");
         self.command.kafka = Some(self.process.kafka());
@@ -153,10 +155,15 @@ pub fn start_and_connect(dir: &Path, settings: &[(&str, &str)]) -> (Process, Wir
 }
 
 impl ServeCommand {
-    fn start(&self, dir: &Path) -> Process {
+    fn start(&mut self, dir: &Path) -> Process {
         let wrapper: Vec<_> = self.wrapper.iter().map(String::as_str).collect();
         let settings: Vec<_> = self.settings.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         match self.kafka {
+            Some(kafka) if kafka == any_port() => {
+                // The kernel could give a port of its own choice to another socket during a restart.
+                let kafka = self.port.insert(ReservedPort::take()).address();
+                Process::start_under(&wrapper, &Start { dir, settings: &settings, kafka })
+            }
             Some(kafka) => Process::start_under(&wrapper, &Start { dir, settings: &settings, kafka }),
             None => Process::start_on_listeners_under(&wrapper, dir, &settings),
         }

@@ -5,8 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use highwater_storage::disk::os::is_in_memory;
-
-use crate::ports;
+use highwater_tests::loopback::unused_address;
 
 fn highwater(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
@@ -61,8 +60,6 @@ fn a_bad_value_names_key_and_value() {
 /// The message named `--kafka`, `--http` and `--peer`, whichever setting had given the address.
 #[test]
 fn an_address_in_use_names_its_setting() {
-    let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-    let port = taken.local_addr().expect("an address").port().to_string();
     for (flags, setting) in [
         ("--kafka 127.0.0.1:PORT --http FREE", "with --kafka (node.kafka)\n"),
         ("--kafka FREE --http 127.0.0.1:PORT", "with --http (node.http)\n"),
@@ -72,6 +69,11 @@ fn an_address_in_use_names_its_setting() {
         ("--kafka FREE --http FREE --id 1 --nodes 1=127.0.0.1:PORT,2=127.0.0.1:2", "entry in --nodes (cluster.nodes)"),
         ("--kafka FREE --http FREE --id 1 --nodes 1=127.0.0.1:1,2=127.0.0.1:2 --peer 127.0.0.1:PORT", "with --peer"),
     ] {
+        // On macOS, a listener on all addresses can share its port with one on a single address.
+        let binds_all_addresses = flags.contains("--external") || flags.contains("://:PORT");
+        let host = if binds_all_addresses { "0.0.0.0" } else { "127.0.0.1" };
+        let taken = std::net::TcpListener::bind((host, 0)).expect("a port");
+        let port = taken.local_addr().expect("an address").port().to_string();
         let dir = tempfile::tempdir().expect("a directory");
         let mut command = highwater(&["serve", "--dir"]);
         command.arg(dir.path()).args(flags.replace("PORT", &port).replace("FREE", "127.0.0.1:0").split(' '));
@@ -107,7 +109,7 @@ fn a_journal_on_tmpfs_is_rejected() {
 #[test]
 fn two_listeners_with_one_port_are_named() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (free, _reserved) = ports::reserve();
+    let free = unused_address().to_string();
     let dir = dir.path().to_str().expect("text");
     for other in ["--http", "--external"] {
         let mut command = highwater(&["serve", "--dir", dir, "--kafka", &free, other, &free]);
@@ -117,6 +119,9 @@ fn two_listeners_with_one_port_are_named() {
         let Output { status, stderr, .. } = command.output().expect("runs");
         let said = String::from_utf8_lossy(&stderr);
         assert_eq!(status.code(), Some(1), "{said}");
-        assert!(said.contains(&free) && said.contains("have the same port") && !said.contains("is ready"), "{said}");
+        // macOS itself rejects a second socket with the very same address.
+        let is_rejected_by_system = other == "--http" && said.contains("already in use");
+        let is_explained = said.contains("have the same port") || is_rejected_by_system;
+        assert!(said.contains(&free) && is_explained && !said.contains("is ready"), "{said}");
     }
 }

@@ -4,5 +4,4 @@ mod command_line;
 mod example;
 mod in_process;
 mod inspect;
-mod ports;
 mod running;

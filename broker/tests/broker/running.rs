@@ -5,10 +5,9 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use highwater_tests::loopback::unused_address;
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::ports;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -120,8 +119,7 @@ fn a_trim_frees_the_disk_soon() {
 /// A partition was missing from all metrics while its only broker was dead.
 #[test]
 fn live_nodes_report_partitions_without_a_leader() {
-    let peers = [ports::reserve(), ports::reserve(), ports::reserve()];
-    let entries: Vec<String> = (1..).zip(&peers).map(|(id, (address, _))| format!("{id}={address}")).collect();
+    let entries: Vec<String> = (1..=3).map(|id| format!("{id}={}", unused_address())).collect();
     let list = entries.join(",");
     let mut nodes =
         start(&[&["--id", "1", "--nodes", &list], &["--id", "2", "--nodes", &list], &["--id", "3", "--nodes", &list]]);

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use highwater_tests::certificates::Certificates;
 use highwater_tests::command::{ERROR, OK, USAGE};
 use highwater_tests::http_server::{self, Request, Response};
+use highwater_tests::loopback::second_host;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 
@@ -101,9 +102,9 @@ fn a_login_goes_only_where_it_is_meant_to_go() {
     }
 }
 
-/// Returns an address on 127.0.0.2 whose connections lead to `target`.
+/// Returns an address on the second host whose connections lead to `target`.
 fn mapped(target: SocketAddr) -> SocketAddr {
-    let socket = TcpListener::bind("127.0.0.2:0").expect("a port");
+    let socket = TcpListener::bind((second_host(), 0)).expect("a port");
     let address = socket.local_addr().expect("an address");
     std::thread::spawn(move || {
         for client in socket.incoming().flatten() {
@@ -119,7 +120,7 @@ fn mapped(target: SocketAddr) -> SocketAddr {
 #[test]
 fn the_http_port_of_another_cluster_is_not_taken_for_the_registry() {
     let fixture = NodeWithFolder::new();
-    let same_port = TcpListener::bind(("127.0.0.2", fixture.broker.process.http().port())).expect("a port");
+    let same_port = TcpListener::bind((second_host(), fixture.broker.process.http().port())).expect("a port");
     let other = FakeRegistry::start_on(same_port, |_, _| (200, r#"{"scope":{"clusters":{"kafka-cluster":"other"}}}"#));
     let bootstrap = mapped(fixture.broker.process.kafka());
     fixture.says(ERROR, &format!("schema list -b {bootstrap}"), "name one with --registry URL");

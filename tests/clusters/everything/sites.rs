@@ -59,8 +59,9 @@ impl Sites {
         // MinIO takes as much processor time as a node.
         let is_real = scaled(false, true);
         let bucket = if is_real { S3::start_before_minio() } else { S3::start() };
-        let prepare =
-            |nodes, settings| Cluster::prepare(Setup { nodes, has_network: false, disk_bytes: None, settings });
+        let prepare = |nodes, settings| {
+            Cluster::prepare(Setup { nodes, has_network: false, disk_bytes: None, settings }).with_distinct_hosts()
+        };
         let active = prepare(NODES, bucket.settings(&[SETTINGS, BACKUPS].concat()));
         let standby = prepare(1, SETTINGS);
         let restored = prepare(1, bucket.settings(SETTINGS));

@@ -10,6 +10,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::frame;
 use highwater_protocol::message::{ApiVersionsResponse, FetchResponse, Message};
 use highwater_protocol::wire::{Payload, Reader};
+use highwater_tests::loopback::unused_address;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 use highwater_tests::wire::Wire;
@@ -35,10 +36,8 @@ impl Proxy {
     /// Starts a node that advertises the proxy, with a topic `t`. Its wire goes past the proxy, to the returned address.
     pub(super) fn start(self) -> (Arc<Self>, OneNodeCluster, SocketAddr) {
         let listener = TcpListener::bind(any_port()).expect("a port");
-        // The node prints only its advertised address. It can share a port with a socket that does not listen.
-        let reserved = tokio::net::TcpSocket::new_v4().expect("a socket");
-        reserved.set_reuseaddr(true).and_then(|()| reserved.bind(any_port())).expect("a port");
-        let inner = reserved.local_addr().expect("an address");
+        // The node prints only its advertised address.
+        let inner = unused_address();
         let [bound, advertised] =
             [inner, listener.local_addr().expect("an address")].map(|one| format!("PLAINTEXT://{one}"));
         let settings = [SETTINGS, &[("listeners", &bound), ("advertised.listeners", &advertised)]].concat();

@@ -26,6 +26,7 @@ use highwater_protocol::subscription::SubscriptionOperation;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::clock::now_ms;
 use highwater_tests::endpoint::{Call, Endpoint, Reply};
+use highwater_tests::loopback::second_host;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;
 use highwater_tests::programs::binary;
@@ -522,10 +523,12 @@ fn the_quota_of_the_owner_slows_a_subscription_down() {
 #[test]
 fn only_listed_destinations_outside_the_cluster_get_requests() {
     let mut fixture = PushedTopic::start(ok);
-    let unlisted = Endpoint::start_on(TcpListener::bind("127.0.0.2:0").expect("a free port"));
+    let socket = TcpListener::bind((second_host(), 0)).expect("a free port");
+    let no_entry = format!("push.allow has no entry for {}", socket.local_addr().expect("an address"));
+    let unlisted = Endpoint::start_on(socket);
     let own = [fixture.node.process.http(), fixture.node.process.kafka()]
         .map(|address| (format!("http://{address}/"), "a port of this cluster"));
-    for (url, why) in own.into_iter().chain([(unlisted.url(), "push.allow has no entry for 127.0.0.2:")]) {
+    for (url, why) in own.into_iter().chain([(unlisted.url(), no_entry.as_str())]) {
         let error = fixture.try_create("s", &format!("url={url}")).expect_err(&url);
         assert!(error.code() == Some(ErrorCode::PolicyViolation) && error.to_string().contains(why), "{error}");
     }

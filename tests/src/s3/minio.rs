@@ -8,14 +8,14 @@ use tempfile::TempDir;
 
 use super::{DEADLINE, KEYS, NAME};
 use crate::http_server::Request;
-use crate::loopback::Addresses;
+use crate::loopback::ReservedPort;
 use crate::wait;
 
 pub(super) struct Minio {
     pub(super) address: SocketAddr,
     process: Child,
     _dir: TempDir,
-    _addresses: Addresses,
+    _port: ReservedPort,
 }
 
 impl Minio {
@@ -26,14 +26,14 @@ impl Minio {
         let program = String::from_utf8(installed.stdout).expect("a path");
 
         let dir = tempfile::tempdir().expect("a directory");
-        let addresses = Addresses::reserve();
-        let address = SocketAddr::new(addresses.of(0), 9000);
+        let port = ReservedPort::take();
+        let address = port.address();
         let [(_, user), (_, password)] = KEYS;
         let mut command = Command::new(program.trim());
         command.args(["server", "--quiet", "--address", &address.to_string()]).arg(dir.path()).stdout(Stdio::null());
         command.env("MINIO_ROOT_USER", user).env("MINIO_ROOT_PASSWORD", password);
         command.env("MINIO_BROWSER", "off").env("MINIO_UPDATE", "off");
-        let minio = Self { address, process: command.spawn().expect("it starts"), _dir: dir, _addresses: addresses };
+        let minio = Self { address, process: command.spawn().expect("it starts"), _dir: dir, _port: port };
 
         let mut create = Command::new("curl");
         create.args(["--silent", "--fail", "--noproxy", "*", "--request", "PUT", &format!("http://{address}/{NAME}")]);
