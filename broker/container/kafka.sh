@@ -70,7 +70,7 @@ settings() {
       sign = substr($0, at, 1)
       if (sign == "[") deep = 1
       else if (sign == "]") deep = 0
-      else printf "%s", sign == "," && !deep ? "\n" : sign
+      else printf "%s", (sign == "," && !deep ? "\n" : sign)
     }
     print ""
   }'

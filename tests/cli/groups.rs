@@ -6,6 +6,7 @@ use highwater_tests::command::{DEADLINE, ERROR, KillOnDrop, NOT_FOUND, OK, USAGE
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 use serde_json::{Value, json};
+use tokio::signal::unix::{SignalKind, signal};
 
 /// Offsets can be set before a group has had any member. While it has one, reset and deletion are rejected.
 #[test]
@@ -213,6 +214,10 @@ fn a_group_without_commits_has_an_unknown_lag_and_a_metric() {
 /// A closed terminal ended a member before it had committed, and its group waited for the session timeout.
 #[test]
 fn a_member_commits_and_leaves_at_a_hangup() {
+    // Under nohup, this process ignores SIGHUP, and so would the command. A handler is not inherited.
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let _hangups = runtime.block_on(async { signal(SignalKind::hangup()) }).expect("a handler");
+
     let broker = TestNode::start(&[]);
     broker.ok(&["topic", "create", "t"], "");
     broker.ok(&["produce", "t"], "a\n");

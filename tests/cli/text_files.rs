@@ -1,11 +1,9 @@
 //! Files and arguments that were written for Kafka, or saved on Windows, from the broker's start to a login.
 
 use std::path::Path;
-use std::process::Command;
 
-use highwater_tests::command::{OK, USAGE, finish, spawn_with};
+use highwater_tests::command::{ERROR, OK, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
-use highwater_tests::programs::binary;
 
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const PROVIDER: &str =
@@ -75,11 +73,11 @@ fn a_start_that_fails_names_the_cause_and_no_secret() {
         ),
         ("a.properties", "#".repeat(5 << 20), "larger than the limit of 4 MiB"),
     ] {
-        let mut command = Command::new("timeout");
-        command.arg("20").arg(binary()).args(["serve", "--http", "127.0.0.1:0", "--dir"]).arg(dir.path().join("data"));
-        let ended = command.args(["--config", &save(dir.path(), name, text)]).output().expect("runs");
-        let said = String::from_utf8(ended.stderr).expect("text");
-        assert!(ended.status.code() == Some(1) && said.contains(reason) && !said.contains("s3cret"), "{said}");
+        let data = dir.path().join("data").display().to_string();
+        let serve = ["serve", "--http", "127.0.0.1:0", "--dir", &data, "--config", &save(dir.path(), name, text)];
+        let ended = finish(spawn_with(&serve, &[]), b"");
+        let said = ended.stderr;
+        assert!(ended.code == ERROR && said.contains(reason) && !said.contains("s3cret"), "{said}");
     }
 }
 

@@ -1,6 +1,5 @@
 //! A tiered topic on three nodes.
 
-use std::process::Command;
 use std::time::Duration;
 
 use highwater_client::{Client, Record, StartFrom};
@@ -45,12 +44,8 @@ async fn write(cluster: &Cluster) -> Client {
 /// The others kept eight segments for the node that was away, and rejected records.
 #[test]
 fn disks_that_are_short_of_room_keep_no_tiered_files_for_a_stopped_node() {
-    let stat = Command::new("df").args(["--output=avail", "-B1"]).arg(std::env::temp_dir()).output().expect("runs");
-    let free: u64 = String::from_utf8_lossy(&stat.stdout)
-        .lines()
-        .last()
-        .and_then(|line| line.trim().parse().ok())
-        .expect("a number");
+    let volume = rustix::fs::statvfs(std::env::temp_dir()).expect("it exists");
+    let free = volume.f_bavail * volume.f_frsize;
     let (s3, runtime) = (S3::start(), Runtime::new().expect("a runtime"));
     let mut cluster = start(&s3, &[("log.free.space.floor.bytes", (free / 5 * 3).to_string().leak())]);
     let stopped = (cluster.leaders("t")[0] + 1) % 3;

@@ -6,6 +6,7 @@ use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use highwater_protocol::message::MetadataRequest;
+use highwater_tests::command::{ERROR, finish, spawn_with};
 use highwater_tests::network::Network;
 use highwater_tests::node::TestNode;
 use highwater_tests::programs::binary;
@@ -63,15 +64,11 @@ fn a_start_that_cannot_be_meant_is_refused_with_the_reason() {
         ("KAFKA_HEAP_OPTS=-Xmx1g", &kafkas, "has data of Apache Kafka in it"),
         ("KAFKA_HEAP_OPTS=-Xmx1g", &file, &is_a_file),
     ] {
-        let mut command = Command::new("env");
-        command.args(variable.split(' ')).args(["timeout", "20"]).arg(binary()).args([
-            "serve",
-            "--kafka",
-            "127.0.0.1:0",
-        ]);
-        let ended = command.args(["--http", "127.0.0.1:0", "--dir"]).arg(data).output().expect("runs");
-        let said = String::from_utf8(ended.stderr).expect("text");
-        assert_eq!(ended.status.code(), Some(1), "{variable}: {said}");
+        let variables: Vec<_> = variable.split(' ').map(|pair| pair.split_once('=').expect("NAME=VALUE")).collect();
+        let serve = ["serve", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dir", data.to_str().expect("text")];
+        let ended = finish(spawn_with(&serve, &variables), b"");
+        let said = ended.stderr;
+        assert_eq!(ended.code, ERROR, "{variable}: {said}");
         assert!(said.contains(reason), "{variable}: {said}");
         assert!(!fresh.exists(), "{variable}: nothing is written");
     }

@@ -86,9 +86,8 @@ pub fn spawn(arguments: &[&str], bootstrap: &str) -> Child {
 
 /// Starts a command with these variables.
 pub fn spawn_with(arguments: &[&str], variables: &[(&str, &str)]) -> Child {
-    // Under nohup, the tests ignore SIGHUP, and so would the command.
-    let mut command = Command::new("env");
-    command.arg("--default-signal=HUP").arg(binary()).args(arguments).envs(variables.iter().copied());
+    let mut command = Command::new(binary());
+    command.args(arguments).envs(variables.iter().copied());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command.spawn().expect("the binary starts")
 }

@@ -27,7 +27,9 @@ if sys.stdin.readline():
 const WRITE_LIMIT: &str = "/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device";
 
 /// Wrapper for a broker on such a disk: it ends the broker when the test is killed, so that the disk can be unmounted.
-pub const ENDS_WITH_THE_TEST: &[&str] = &["setpriv", "--pdeathsig", "KILL"];
+/// Other systems have no such command.
+pub const ENDS_WITH_THE_TEST: &[&str] =
+    if cfg!(target_os = "linux") { &["setpriv", "--pdeathsig", "KILL"] } else { &[] };
 
 /// A mounted disk. Unmounted and removed when dropped.
 pub struct LoopDisk {

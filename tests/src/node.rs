@@ -83,7 +83,7 @@ impl TestNode {
     /// Returns a copy of the data directory, which the node must not write meanwhile.
     pub fn copy_dir(&self) -> TempDir {
         let copy = tempfile::tempdir().expect("a directory");
-        let copied = Command::new("cp").args(["-aT", "--sparse=always"]).args([self.dir.path(), copy.path()]).status();
+        let copied = Command::new("cp").arg("-a").arg(self.dir.path().join(".")).arg(copy.path()).status();
         assert!(copied.expect("cp runs").success());
         copy
     }

@@ -332,13 +332,22 @@ pub fn pause() {
     std::thread::sleep(Duration::from_millis(1));
 }
 
-/// Lets this test open as many files as the host allows, which must be enough for so many connections. The usual limit is 1,024.
+/// Lets this test open as many files as the host allows, which must be enough for so many connections.
 pub fn raise_open_files(connections: usize) {
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    setrlimit(Resource::Nofile, limit).expect("the limit of open files goes up to its maximum");
-    let allowed = limit.maximum.unwrap_or(u64::MAX);
+    let allowed = allow_all_open_files();
     assert!(allowed > connections as u64 + 1000, "the maximum of open files is {allowed}: raise it (ulimit -Hn)");
+}
+
+/// Raises the limit of open files to its maximum, and returns that. Linux starts with 1,024, and macOS with 256.
+fn allow_all_open_files() -> u64 {
+    /// macOS calls its maximum infinite, but may reject more than this.
+    const OPEN_MAX: u64 = 10_240;
+
+    let mut limit = getrlimit(Resource::Nofile);
+    let allowed = limit.maximum.unwrap_or(OPEN_MAX).max(limit.current.unwrap_or(0));
+    limit.current = Some(allowed);
+    setrlimit(Resource::Nofile, limit).expect("the limit of open files goes up to its maximum");
+    allowed
 }
 
 /// An address on the loopback whose port the kernel picks.
@@ -359,6 +368,9 @@ pub(crate) fn defines(settings: &[(&str, &str)]) -> impl Iterator<Item = String>
 }
 
 fn spawn(program: &Path, wrapper: &[&str], arguments: &[String]) -> Child {
+    // All tests that run at the same time share the limit.
+    allow_all_open_files();
+
     let mut command = match wrapper {
         [] => Command::new(program),
         [first, arguments @ ..] => {
