@@ -91,6 +91,7 @@ fn a_value_that_would_change_the_structure_of_a_file_is_rejected() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
     let certificates = Certificates::new(&["127.0.0.1".to_owned()]);
     let tls = certificates.text("127.0.0.1");

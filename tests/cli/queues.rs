@@ -93,6 +93,7 @@ fn the_records_after_a_recovery_are_lag_at_once() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /dev/full")]
 fn a_record_that_is_not_written_out_is_not_accepted() {
     let broker = broker_with("a\nb\n");
     let mut command = std::process::Command::new(highwater_tests::programs::binary());

@@ -31,6 +31,8 @@ fn nodes_with_different_numbers_of_workers_replicate_all_partitions() {
             producer.send(Record::new("t").partition(partition).value("x")).await.expect("all replicas have it");
         }
     });
-    assert_eq!([0, 1, 2].map(|node| cluster.process(node).niceness_of("cleaner").len()), [1, 4, 8]);
+    if cfg!(target_os = "linux") {
+        assert_eq!([0, 1, 2].map(|node| cluster.process(node).niceness_of("cleaner").len()), [1, 4, 8]);
+    }
     cluster.stop(2);
 }

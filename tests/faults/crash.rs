@@ -58,8 +58,10 @@ fn no_acknowledged_record_is_lost_by_kills() {
         }
         drop(process);
         process = Process::start(&start);
-        let cost = process.processor_time();
-        assert!(cost <= allowed_cost, "the start after kill {kills} took {cost:?} of processor time");
+        if cfg!(target_os = "linux") {
+            let cost = process.processor_time();
+            assert!(cost <= allowed_cost, "the start after kill {kills} took {cost:?} of processor time");
+        }
         slowest = slowest.max(process.ready_after());
         let mut wire = Wire::connect(process.kafka()).expect("it serves");
         records += writers.iter_mut().map(|writer| writer.check(&mut wire).expect("reads")).sum::<u64>();

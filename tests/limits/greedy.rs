@@ -36,6 +36,7 @@ fn batch(codec: Compression, bytes: usize) -> BytesMut {
 /// of zstd. All threads share one arena of each allocator, also that of C: otherwise, a thread that decompresses for the first
 /// time adds its own.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_compression_bomb_takes_little_memory() {
     const INFLATED: usize = 16 << 20;
     const ALLOWED: u64 = 4 * MIB;
@@ -109,6 +110,7 @@ fn an_offset_jump_is_rejected() {
 
 /// The request names 10,000 partitions and asks for 2 GB of each. The answer keeps to fetch.max.bytes and is sent from files.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_huge_fetch_takes_little_memory() {
     const PARTITIONS: i32 = 100;
     const CONNECTIONS: usize = 8;

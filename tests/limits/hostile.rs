@@ -74,6 +74,7 @@ fn assert_logged(process: &Process, text: &str) {
 /// Two gigabytes, a negative length, and the first bytes of a TLS handshake, which come to 369 MB: a thousand connections of
 /// each leave less than a mebibyte.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn impossible_lengths_close_the_connection() {
     const CONNECTIONS: usize = 1000;
     let node = TestNode::start(&[]);
@@ -103,6 +104,7 @@ fn impossible_lengths_close_the_connection() {
 
 /// Each connection kept a buffer of that size for as long as it sent anything.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
     let node = TestNode::start(&[]);
     assert_serves(&node.process);
@@ -124,6 +126,7 @@ fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
 
 /// The broker must not allocate the announced length of a request before its bytes arrive.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn announced_bytes_take_no_memory() {
     const CONNECTIONS: usize = 1000;
     raise_open_files(CONNECTIONS);
@@ -453,6 +456,7 @@ fn a_client_that_never_reads_is_closed() {
 
 /// Small requests on many connections ask for 100 MB each, and the clients never read.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn large_answers_are_built_one_after_the_other() {
     let node = TestNode::start(&[]);
     let mut wire = node.connect();
@@ -476,6 +480,7 @@ fn large_answers_are_built_one_after_the_other() {
 
 /// After a start, old records have to be read and checked before they are sent. These clients ask for them and never read.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn readers_of_old_records_take_little_memory() {
     const RECORDS: u64 = 40 * MIB;
     let mut node = TestNode::start(&[]);
@@ -514,6 +519,7 @@ fn fetch_all(topic: &str) -> FetchRequest {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn unfinished_requests_keep_to_the_memory_limit() {
     const BUDGET: u64 = 64 * MIB;
     let node = TestNode::start(&[("queued.max.request.bytes", "67108864")]);

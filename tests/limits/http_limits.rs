@@ -108,6 +108,7 @@ fn the_settings_for_connections_apply() {
 
 /// Each read whose caller had paused held 10 MiB.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn answers_that_are_not_read_keep_to_the_memory_budget() {
     let mut fixture = HttpTopic::start(&[], &[("queued.max.request.bytes", "16777216")], 1);
     // JSON needs six bytes for each, so one record is more than the sockets hold.
@@ -124,6 +125,7 @@ fn answers_that_are_not_read_keep_to_the_memory_budget() {
 
 /// A body of empty headers, or of numbers in the place of one, took twenty times its size.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_body_needs_little_more_memory_than_its_size() {
     let fixture = HttpTopic::start(&[], &[], 1);
     fixture.http.post(WRITE, "{}").json(200);
@@ -191,6 +193,7 @@ fn a_record_in_a_tail_costs_nothing_for_idle_partitions() {
 
 /// Each answer was built first, and then waited for memory. 200 such callers ended a node that had 1 GiB.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn unread_answers_of_the_registry_stay_within_their_share() {
     let mut fixture = HttpTopic::start(&[], &[("queued.max.request.bytes", "67108864")], 1);
     fixture.write(0, &"x".repeat(500_000));

@@ -136,6 +136,7 @@ fn a_new_connection_waits_for_the_request_time_of_an_earlier_one() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_client_that_ignores_its_throttling_fills_only_its_own_socket() {
     let (node, mut wire) = start_with_topic();
     set_quota(&mut wire, ("client-id", "greedy"), "producer_byte_rate", 1.0);
@@ -200,6 +201,7 @@ fn partitions_beyond_a_quota_are_rejected() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn an_address_opens_connections_at_the_rate_of_its_quota() {
     const RATE: f64 = 4.0;
     let (node, mut wire) = start_with_topic();

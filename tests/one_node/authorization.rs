@@ -116,6 +116,7 @@ fn is_denial(code: i16) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn every_key_needs_its_rights_and_no_others() {
     let mut guarded = AclNode::start();
     let served = guarded.administrator.call(&ApiVersionsRequest::default(), 0).expect("answers").api_keys;
@@ -185,6 +186,7 @@ fn client_with(guarded: &mut AclNode, last: u8, rights: &[(Operation, ResourceTy
 
 /// A name that does not exist gets the same answers as one that does, in every request that names topics.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn names_are_hidden_from_clients_that_may_not_see_them() {
     let mut guarded = AclNode::start();
     let (there, absent) = ("own-topic", "own-other");
@@ -230,6 +232,7 @@ fn names_are_hidden_from_clients_that_may_not_see_them() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn lists_and_operations_show_what_the_client_may_do() {
     let mut guarded = AclNode::start();
     for name in ["own-a", "own-b", "other"] {
@@ -297,6 +300,7 @@ impl Member {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn a_regular_expression_matches_only_what_all_its_members_may_see() {
     let mut guarded = AclNode::start();
     for name in ["own-shared", "own-secret"] {
@@ -325,6 +329,7 @@ fn a_regular_expression_matches_only_what_all_its_members_may_see() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn clients_neither_act_as_brokers_nor_write_to_internal_topics() {
     let mut guarded = AclNode::start();
     let found = FindCoordinatorRequest { coordinator_keys: vec!["g".to_owned()], ..Default::default() };
@@ -382,6 +387,7 @@ fn fetch_request(max_wait_ms: i32) -> FetchRequest {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn a_waiting_fetch_returns_nothing_that_was_forbidden_meanwhile() {
     let mut guarded = AclNode::start();
     calls::create_topic(&mut guarded.administrator, "own-topic", 1, &[]).expect("answers").expect("creates");

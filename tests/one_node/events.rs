@@ -192,6 +192,7 @@ fn events_say_who_changed_what_without_secrets_and_control_characters() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn a_noisy_client_displaces_only_its_own_events() {
     let mut node = TestNode::start(&[]);
     node.stop();

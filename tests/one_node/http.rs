@@ -69,9 +69,11 @@ fn a_scrape_is_well_formed_and_every_family_is_documented() {
         samples["highwater_flushes_total"] >= 3.0,
         "three acknowledged batches, one after the other, are three flushes"
     );
-    assert!(samples["process_resident_memory_bytes"] > 1e6 && samples["process_open_fds"] > 3.0, "{page}");
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs_f64();
-    assert!((now - samples["process_start_time_seconds"]).abs() < 600.0, "{page}");
+    if cfg!(target_os = "linux") {
+        assert!(samples["process_resident_memory_bytes"] > 1e6 && samples["process_open_fds"] > 3.0, "{page}");
+        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs_f64();
+        assert!((now - samples["process_start_time_seconds"]).abs() < 600.0, "{page}");
+    }
     let unlisted: Vec<_> = kinds.keys().filter(|name| !METRICS_PAGE.contains(&format!("`{name}`"))).collect();
     assert!(unlisted.is_empty(), "docs/reference/metrics.md does not list {unlisted:?}");
 }

@@ -330,6 +330,7 @@ fn readers_get_past_a_batch_that_a_producer_has_encoded_wrongly() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn searches_keep_to_the_quota_are_limited_and_end_with_their_caller() {
     let mut fixture = HttpTopic::start(1);
     fixture.write(0, Compression::None, [0], &"x".repeat(100_000));

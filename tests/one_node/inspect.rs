@@ -33,6 +33,7 @@ fn only<'a>(lines: &'a [Value], kind: &str) -> &'a Value {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_directory_is_looked_at_while_a_node_writes_it_and_after_it_was_killed() {
     let TestNode { process, dir, .. } = TestNode::start(SETTINGS);
     let address = process.kafka();

@@ -73,6 +73,7 @@ impl ConfigurableNode {
 
 /// The limits were stored and shown, but the node kept those of its start.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn limits_of_connections_change_at_once() {
     let mut fixture = ConfigurableNode::start(&[]);
     fixture.change("--set max.connections.per.ip=2");
@@ -114,6 +115,7 @@ fn defaults_of_topics_apply_to_existing_topics() {
 
 /// The cleaner finished a pause, and a whole compaction, with the settings that they had begun with.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn the_cleaner_gets_new_settings_while_it_waits_and_while_it_works() {
     let slow = [("log.cleaner.backoff.ms", "3600000"), ("log.cleaner.io.max.bytes.per.second", "1")];
     let mut fixture = ConfigurableNode::start(&slow);

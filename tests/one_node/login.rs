@@ -84,6 +84,7 @@ fn a_failed_login_gets_the_same_answer_whatever_the_reason() {
 
 /// Checking a password takes enough processor time to be measured.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn wrong_passwords_of_unknown_users_take_as_long_as_others() {
     let node = LoginNode::start(&[]);
     let mut used = [Duration::ZERO; 2];
@@ -121,6 +122,7 @@ fn unknown_users_keep_their_salt() {
 
 /// Every key and version, before a login and during one, closes the connection. No handler sees it.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn only_a_login_is_possible_before_a_login() {
     const FROM_ONE_ADDRESS: usize = 50;
     let node = LoginNode::start(&[]);
@@ -166,6 +168,7 @@ fn only_a_login_is_possible_before_a_login() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn impossible_lengths_and_tls_close_the_connection() {
     let node = LoginNode::start(&[]);
     let refused = |bytes: &[u8]| {

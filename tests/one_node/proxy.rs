@@ -39,6 +39,7 @@ fn expect_log(node: &TestNode, text: &str) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn limits_and_the_audit_log_see_the_address_in_the_header() {
     let node = start();
     let kafka = node.process.kafka();
@@ -54,6 +55,7 @@ fn limits_and_the_audit_log_see_the_address_in_the_header() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn only_the_named_addresses_send_a_header_and_they_have_to() {
     let node = start();
     let kafka = node.process.kafka();
@@ -73,6 +75,7 @@ fn only_the_named_addresses_send_a_header_and_they_have_to() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn an_http_caller_behind_a_load_balancer_is_not_local() {
     let node = start();
     let request = b"GET /subjects HTTP/1.1\r\nHost: localhost\r\n\r\n";

@@ -217,6 +217,7 @@ fn a_full_table_of_sessions_answers_after_the_wait() {
 
 /// A fetch waits, and meanwhile its client loses READ, or uses up its quota. It must not lock what it cannot deliver.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn a_fetch_that_may_not_deliver_locks_nothing() {
     let settings = [
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),

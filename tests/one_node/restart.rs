@@ -380,6 +380,7 @@ fn a_directory_without_its_identity_is_refused() {
 
 /// A start held all journal files and every append in them in memory, so a node that ran well could not start again.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_start_needs_no_more_memory_than_the_running_node() {
     const BATCHES: i64 = 200;
     let mut node = TestNode::start(&[]);

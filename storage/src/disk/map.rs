@@ -82,6 +82,7 @@ mod tests {
 
     /// An unreadable block of a mapped index, or a file that became shorter, ended the process.
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's safe reads of mapped files")]
     fn bytes_that_a_mapped_file_has_lost_are_an_error() {
         let dir = tempfile::tempdir().expect("a directory");
         let page = rustix::param::page_size();

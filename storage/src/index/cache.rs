@@ -197,6 +197,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's safe reads of mapped files")]
     fn maps_and_descriptors_have_limits_whatever_the_memory() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("index");

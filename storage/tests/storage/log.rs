@@ -548,6 +548,7 @@ fn closed_files_are_opened_again() {
 /// There is room for four of six indexes. They are mapped again when needed, and if a file is missing or has become
 /// shorter under its map, its segment is read instead.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's safe reads of mapped files")]
 fn indexes_are_mapped_within_a_limit() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("data");

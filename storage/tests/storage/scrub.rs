@@ -148,6 +148,7 @@ fn evicted_bytes_are_checked_before_they_are_sent_again() {
 
 /// With the first pages of each segment evicted, a second read of a log took five times the processor time.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's control of read-ahead")]
 fn a_missing_page_ends_the_trust_only_in_what_is_fetched() {
     let (disk, _store, mut log) = fresh("long");
     append_internal(&mut log, FrameKind::Noop, 1);

@@ -13,6 +13,7 @@ use highwater_tests::node::TestNode;
 const CASES: usize = 1_500;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn highwater_answers_as_kafka_does() {
     if let Ok(kafka) = std::env::var("AGREEMENT_KAFKA") {
         transcript::write(&asked(kafka.parse().expect("host:port")));

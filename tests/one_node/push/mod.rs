@@ -441,6 +441,7 @@ fn creation_never_resets_a_group() {
 /// A worker asks for the records of a subscription's group. A user who may edit the subscription points it at a URL of its own,
 /// to get a topic that it may not read and the password in the headers. An owner has its dead letters written where it may not.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
 fn nobody_takes_the_records_or_borrows_the_rights_of_a_subscription() {
     use Operation::{All, Read, Write};
     use ResourceType::{Group, Topic};

@@ -142,6 +142,7 @@ mod tests {
 
     /// A restarted pod stayed out of its cluster for the 27 s in which DNS kept its old address.
     #[tokio::test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs distinct source addresses")]
     async fn a_named_node_is_found_where_it_has_connected_from() {
         // Holds the port at the old address, without listening.
         let old = tokio::net::TcpSocket::new_v4().expect("a socket");

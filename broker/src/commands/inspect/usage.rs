@@ -44,6 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
     fn a_held_lock_is_detected_without_taking_it() {
         let dir = tempfile::tempdir().expect("a directory");
         assert_eq!(usage(dir.path()), DirectoryUsage::Free);
