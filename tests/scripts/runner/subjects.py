@@ -177,7 +177,7 @@ SUBJECTS = [
     ),
     # Each long form needs a build of its own.
     Subject("compose", ["python3 -B tests/compose/build_script.py"], ["python3 -B tests/compose/build_script.py", "nice tests/compose/run"]),
-    Subject("posix", [], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
+    Subject("posix", ["tests/portable/three-nodes"], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
     Subject("sweep", [], [f"benches/compare/sweep {BROKER} --seed $(date +%s) --draws 40"], runs_alone=True),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
     Subject("fuzz", ["tests/scripts/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
