@@ -151,7 +151,8 @@ impl<M: Machine> Replica<M> {
         tracing::debug!(replica = %self.key(), ?wanted, change = ?wanted_change, "changing the members of the Raft group");
         inner.wake();
         if let Err(error) = inner.raw.propose_conf_change(Vec::new(), wanted_change) {
-            tracing::warn!(replica = %self.key(), %error, "Raft dropped a membership change");
+            // Raft takes no proposals while it transfers the leadership. This or the next leader tries again.
+            tracing::debug!(replica = %self.key(), %error, "Raft dropped a membership change");
         }
         self.handle_readys(inner, outbox);
         false
