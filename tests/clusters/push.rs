@@ -60,7 +60,10 @@ async fn attempts_and_back_off_outlive_a_leader() {
         cluster.start_missing();
     }
 
-    let calls = endpoint.wait_for_calls(3);
+    wait::until("the third attempt is made", DEADLINE, || endpoint.calls().iter().any(|call| call.attempt() == 3));
+    let mut calls = endpoint.calls();
+    // The leadership may return to its preferred node during an attempt, which is then repeated.
+    calls.dedup_by_key(|call| call.attempt());
     assert_eq!(calls[..3].iter().map(Call::attempt).collect::<Vec<_>>(), [1, 2, 3]);
     for pair in calls.windows(2) {
         assert!(pair[1].at - pair[0].at >= Duration::from_millis(1950), "{pair:?}");
