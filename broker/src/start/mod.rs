@@ -18,9 +18,6 @@ mod two_replicas;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
-use highwater_features::backup::{self};
-use highwater_features::mirror::{self};
-use highwater_features::push;
 use highwater_kafka::api::cluster::{operations, warnings};
 use highwater_kafka::api::served_keys;
 use highwater_kafka::peer::tls::PeerTls;
@@ -343,10 +340,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(shell.certificates.clone().reload_when_changed()));
     tasks.extend(shell.tokens.start(shell.config.https_proxy.clone()));
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
-    tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
-    tasks.push(tokio::spawn(mirror::copy_records(Arc::clone(shell))));
-    tasks.push(tokio::spawn(mirror::state::run(Arc::clone(shell))));
-    tasks.push(tokio::spawn(backup::back_up(Arc::clone(shell))));
+    tasks.extend(highwater_features::tasks(shell).map(tokio::spawn));
     tasks.push(tokio::spawn(highwater_services::prefix_limits::watch(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {

@@ -43,6 +43,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
+use futures_util::future::BoxFuture;
 use highwater_kafka::api::leaders::leaderless::leaderless_reason;
 use highwater_kafka::peer::PeerPort;
 use highwater_kafka::server::handshake::Entrance;
@@ -145,9 +146,10 @@ impl Port {
 }
 
 /// Serves until the node stops.
-pub async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
+pub fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) -> BoxFuture<'static, ()> {
     let router = if port.is_registry { guarded(Router::new().fallback(registry::serve), &port) } else { router(&port) };
-    listener::accept(socket, certificate, router, port).await;
+    // The crate that polls a future compiles it. A boxed one is compiled here, where a release optimizes for size.
+    Box::pin(listener::accept(socket, certificate, router, port))
 }
 
 /// A test compares the probes with `openapi.json`.
