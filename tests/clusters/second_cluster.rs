@@ -174,6 +174,10 @@ fn the_first_node_with_tls_waits_for_a_longer_list() {
 
     cluster.kill(&[0]);
     cluster.lose_disk(0);
+    cluster.start_during(0, || {
+        let rejection = cluster.process(1).wait_for_log("names no host in cluster.nodes", WITHIN);
+        assert!(rejection.is_some(), "the peers get an answer, after which they pause");
+    });
     cluster.start_rejected(0, "this node forms no cluster");
     cluster.set_list(0, &[0, 1, 2]);
     cluster.start_missing();

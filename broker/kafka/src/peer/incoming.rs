@@ -169,6 +169,8 @@ async fn receive_frames(
         port.receive_caller(caller);
     }
     if stream.sender.known().is_some_and(<[i32]>::is_empty) {
+        // Without an answer, the other node would try again twenty times a second.
+        write_message(&mut stream, &Welcome { rejection: NOT_LISTED.to_owned(), ..Welcome::default() }).await?;
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, NOT_LISTED));
     }
 
