@@ -1,5 +1,6 @@
 //! Nodes that should be one cluster do not serve clients as two.
 
+use std::process::Command;
 use std::time::Duration;
 
 use highwater_tests::certificates::Certificates;
@@ -108,6 +109,41 @@ fn a_second_cluster_stops_when_the_first_one_returns() {
     cluster.start_missing();
     assert_eq!(topics(&cluster, 0).expect("it serves"), ["stray"]);
     wait_for_health(&cluster, 1, &format!("{} belongs to cluster", cluster.kafka(0)));
+
+    cluster.stop(0);
+    cluster.lose_disk(0);
+    cluster.set_list(0, &[0, 1]);
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+    assert_eq!(topics(&cluster, 0).expect("it serves"), ["orders"]);
+    cluster.finish(EXPECTED);
+}
+
+/// The copy was a whole cluster by itself. It acknowledged records beside the other two nodes, and health called it healthy.
+#[test]
+fn a_copy_from_before_the_cluster_grew_stops_serving() {
+    let mut cluster = prepare(3);
+    cluster.set_list(0, &[0]);
+    cluster.start_only(&[0]);
+    cluster.stop(0);
+    let backups = tempfile::tempdir().expect("a directory");
+    let copy = backups.path().join("data");
+    assert!(Command::new("cp").arg("-a").arg(cluster.directory(0)).arg(&copy).status().expect("cp runs").success());
+    grow(&mut cluster);
+
+    cluster.kill(&[0]);
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+    assert!(!cluster.process(0).log().concat().contains("second cluster"), "its present directory serves");
+
+    cluster.kill(&[0]);
+    cluster.lose_disk(0);
+    std::fs::rename(copy, cluster.directory(0)).expect("moves");
+    cluster.start_missing();
+    wait::until("the copy stops", WITHIN, || is_stopped(&cluster, 0));
+    wait_for_health(&cluster, 0, "node 1 has formed a cluster of its own");
+    let (_, reason) = get(cluster.http(0), "/readyz").expect("answers");
+    assert!(reason.contains("a copy from before other nodes joined"), "{reason}");
 
     cluster.stop(0);
     cluster.lose_disk(0);

@@ -135,9 +135,7 @@ impl PeerPort {
     /// Handles a node that has connected, unless it belongs to this node's cluster.
     fn receive_caller(&self, caller: Caller) {
         if let Some(served) = self.serving_node() {
-            if caller.cluster_id != served.node.identity().cluster_id {
-                served.node.receive_caller(&caller, served.clocks.read().now);
-            }
+            served.node.receive_caller(&caller, served.clocks.read().now);
             return;
         }
 

@@ -1,4 +1,4 @@
-//! What a connecting node says, if it belongs to another cluster than this node, or if this node has none yet.
+//! What a connecting node says about its cluster, which may be another one than that of this node.
 
 use uuid::Uuid;
 

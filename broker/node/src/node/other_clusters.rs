@@ -1,7 +1,8 @@
 //! Notices nodes of other clusters, and whether this node is a second cluster beside theirs.
 //!
 //! A cluster of one node serves no clients if another cluster has its id and address, or if its own list names a node of another
-//! cluster. A larger cluster only warns, because a forgotten node must not stop it.
+//! cluster. A copy from before its cluster grew counts as another cluster. A larger cluster only warns, because a
+//! forgotten node must not stop it.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -32,18 +33,19 @@ struct ForeignNode {
 }
 
 impl Node {
-    /// Handles a node of another cluster that has connected.
+    /// Handles a node that has connected, and may belong to another cluster.
     pub fn receive_caller(&self, caller: &Caller, now: Monotonic) {
-        if let Some(address) = self.own_address()
-            && caller.claims(address)
-            && self.is_whole_cluster(&self.image())
-        {
-            let claim = Claim { cluster_id: caller.cluster_id.to_string(), address: address.to_owned() };
-            self.context.progress.set_claim(Some(claim));
+        if caller.cluster_id != self.identity.cluster_id {
+            self.note_claim(caller);
+            let may_claim = caller.claimed_address.is_none();
+            self.add_foreign_node(
+                caller.node_id,
+                ForeignNode { cluster_id: caller.cluster_id, seen_at: now, may_claim },
+            );
+        } else if self.is_from_before(caller.node_id) {
+            self.note_claim(caller);
+            self.check_other_clusters(now);
         }
-
-        let may_claim = caller.claimed_address.is_none();
-        self.add_foreign_node(caller.node_id, ForeignNode { cluster_id: caller.cluster_id, seen_at: now, may_claim });
     }
 
     /// Handles a node of another cluster that has answered at the address of a peer.
@@ -69,6 +71,11 @@ impl Node {
         if let Some(Claim { cluster_id, address }) = self.context.progress.claim()
             && image.brokers.len() <= 1
         {
+            if cluster_id == self.identity.cluster_id.to_string() {
+                return Some(format!(
+                    "because {dir} is a copy from before other nodes joined the cluster. Start this node with its newer directory. If that is lost, stop this node, move the files in {dir} aside, and start it with another node in --nodes. If the other nodes are no longer in use, stop them, and start this one once without --nodes"
+                ));
+            }
             return Some(format!(
                 "because it has formed a cluster of its own, although cluster {cluster_id} has node {own} at {address}. To join that cluster, stop this node, move the files in {dir} aside, and start it with a node of that cluster in --nodes. Keep those files: they have the records that clients wrote here. If that cluster is no longer in use, stop its nodes, and start this one once without --nodes"
             ));
@@ -120,6 +127,25 @@ impl Node {
             None if was_second => tracing::info!("the other cluster is gone; serving clients again"),
             _ => {}
         }
+    }
+
+    fn note_claim(&self, caller: &Caller) {
+        if let Some(address) = self.own_address()
+            && caller.claims(address)
+            && self.is_whole_cluster(&self.image())
+        {
+            let claim = Claim { cluster_id: caller.cluster_id.to_string(), address: address.to_owned() };
+            self.context.progress.set_claim(Some(claim));
+        }
+    }
+
+    /// Whether this directory has founded its cluster alone, and has never heard of this node of the same cluster. The survivor of
+    /// `recover-cluster` may have forgotten its peers too, but has a new Raft id.
+    fn is_from_before(&self, node_id: i32) -> bool {
+        let image = self.image();
+        let is_known = image.operations.nodes.contains_key(&node_id) || self.node_addresses().contains_key(&node_id);
+        let Some(group) = &image.controllers else { return false };
+        !is_known && group.raft_id_on(self.identity.node_id).is_some_and(|own| group.founders == [own])
     }
 
     fn add_foreign_node(&self, node_id: i32, node: ForeignNode) {
