@@ -4,7 +4,7 @@
 use std::io;
 use std::os::fd::RawFd;
 
-use libc::{SO_MEMINFO, SO_RCVBUF, SO_SNDBUF, SOL_SOCKET, c_int, socklen_t};
+use libc::{IPPROTO_TCP, SO_MEMINFO, SO_RCVBUF, SO_SNDBUF, SOL_SOCKET, TCP_WINDOW_CLAMP, c_int, socklen_t};
 
 use super::{BufferUse, Direction};
 
@@ -29,19 +29,24 @@ pub(crate) fn socket_buffers(socket: RawFd) -> Option<[BufferUse; 2]> {
 /// Gives a buffer a fixed size. It gets at most twice `net.core.rmem_max` or `wmem_max`.
 pub(crate) fn cap_socket_buffer(socket: RawFd, direction: Direction, bytes: usize) {
     let option = if direction == Direction::Receive { SO_RCVBUF } else { SO_SNDBUF };
+    let bytes = c_int::try_from(bytes).unwrap_or(c_int::MAX);
     // The kernel doubles the value. It accepts any.
-    let _ = set_option(socket, option, c_int::try_from(bytes / 2).unwrap_or(c_int::MAX));
+    let _ = set_option(socket, SOL_SOCKET, option, bytes / 2);
+    if direction == Direction::Receive {
+        // The window would otherwise keep the limit of an earlier, smaller buffer.
+        let _ = set_option(socket, IPPROTO_TCP, TCP_WINDOW_CLAMP, bytes);
+    }
 }
 
 /// Sets whether the receive buffer and the send buffer keep their sizes. The kernel tunes the others.
 pub(crate) fn set_capped_buffers(socket: RawFd, [receive, send]: [bool; 2]) -> io::Result<()> {
-    set_option(socket, SO_BUF_LOCK, c_int::from(receive) * RECEIVE_LOCK + c_int::from(send) * SEND_LOCK)
+    set_option(socket, SOL_SOCKET, SO_BUF_LOCK, c_int::from(receive) * RECEIVE_LOCK + c_int::from(send) * SEND_LOCK)
 }
 
-fn set_option(socket: RawFd, option: c_int, value: c_int) -> io::Result<()> {
+fn set_option(socket: RawFd, level: c_int, option: c_int, value: c_int) -> io::Result<()> {
     let length = size_of_val(&value) as socklen_t;
     // SAFETY: the kernel reads `length` bytes of a value that outlives the call.
-    let answer = unsafe { libc::setsockopt(socket, SOL_SOCKET, option, (&raw const value).cast(), length) };
+    let answer = unsafe { libc::setsockopt(socket, level, option, (&raw const value).cast(), length) };
     if answer == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 

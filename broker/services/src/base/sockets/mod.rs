@@ -38,6 +38,7 @@ pub struct SocketTotals {
 struct SocketBuffers {
     /// `None` once the socket closes, and its number may go to another one.
     descriptor: Option<RawFd>,
+    segment_bytes: usize,
     /// These two are indexed by [`Direction`].
     buffers: [Buffer; 2],
     busy_at: [Option<Instant>; 2],
@@ -80,8 +81,9 @@ fn sweep() {
 }
 
 impl SocketBuffers {
-    fn open(descriptor: RawFd) -> Arc<Mutex<Self>> {
-        let mut buffers = Self { descriptor: Some(descriptor), buffers: Default::default(), busy_at: [None; 2] };
+    fn open(descriptor: RawFd, segment_bytes: usize) -> Arc<Mutex<Self>> {
+        let mut buffers =
+            Self { descriptor: Some(descriptor), segment_bytes, buffers: Default::default(), busy_at: [None; 2] };
         if SHARES.lock().base_bytes < BASE_BYTES {
             buffers.check();
         }
@@ -125,7 +127,7 @@ impl SocketBuffers {
         let mut shares = SHARES.lock();
         let is_sharer = grown_bytes(size_bytes) > 0 || (is_busy && buffer.cap_bytes.is_some());
         count(&mut shares, buffer, grown_bytes(size_bytes), is_sharer);
-        let resize = shares.decide(*buffer, size_bytes, is_busy);
+        let resize = shares.for_segments(self.segment_bytes).decide(*buffer, size_bytes, is_busy);
         if let Some(Resize::Cap(cap_bytes)) = resize {
             count(&mut shares, buffer, grown_bytes(cap_bytes), is_sharer);
         }

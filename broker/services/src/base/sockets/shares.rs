@@ -7,6 +7,8 @@
 pub(super) const BASE_BYTES: usize = 128 << 10;
 /// The least size of a buffer, when memory is short and there are thousands of connections.
 pub(super) const LEAST_BYTES: usize = 16 << 10;
+/// A sender waits 200 ms whenever the window is smaller than a segment, and a segment may grow to twice its first size.
+const LEAST_SEGMENTS: usize = 4;
 
 /// The budget, and what all buffers have of it.
 #[derive(Clone, Copy)]
@@ -38,6 +40,12 @@ pub(super) enum Resize {
 }
 
 impl Shares {
+    /// Returns the rule for a connection with segments of this size. On the loopback, they have 32 KiB or more.
+    pub(super) fn for_segments(self, segment_bytes: usize) -> Self {
+        let least_bytes = (LEAST_SEGMENTS * segment_bytes).min(BASE_BYTES);
+        Self { base_bytes: self.base_bytes.max(least_bytes), ..self }
+    }
+
     /// Decides about a buffer that has this size now.
     pub(super) fn decide(self, buffer: Buffer, size_bytes: usize, is_busy: bool) -> Option<Resize> {
         let allowed_bytes = self.base_bytes + if is_busy { self.share_of(buffer) } else { 0 };
@@ -84,6 +92,14 @@ mod tests {
         assert_eq!(shares(60, 31).decide(grown(6), 6 * MIB, true), Some(Resize::Cap(BASE_BYTES + 2 * MIB)));
         assert_eq!(shares(60, 31).decide(grown(6), 6 * MIB, false), Some(Resize::Cap(BASE_BYTES)));
         assert_eq!(shares(70, 11).decide(grown(6), 6 * MIB, true), Some(Resize::Cap(BASE_BYTES)));
+    }
+
+    /// Producers on the node's own host got 80 kB/s while memory was short.
+    #[test]
+    fn a_buffer_keeps_room_for_its_segments() {
+        let short = Shares { base_bytes: LEAST_BYTES, ..shares(0, 0) };
+        let decide = |segment_bytes| short.for_segments(segment_bytes).decide(Buffer::default(), BASE_BYTES, false);
+        assert_eq!([1448, 9000, 32_768].map(decide), [Some(Resize::Cap(LEAST_BYTES)), Some(Resize::Cap(36_000)), None]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 
@@ -30,7 +31,9 @@ pub struct ClientSocket {
 impl ClientSocket {
     pub fn new(stream: TcpStream) -> Self {
         memory::expect(SMALL_BYTES);
-        let buffers = SocketBuffers::open(stream.as_raw_fd());
+        // This fails only for a connection that has ended already.
+        let segment_bytes = SockRef::from(&stream).tcp_mss().unwrap_or(0);
+        let buffers = SocketBuffers::open(stream.as_raw_fd(), segment_bytes as usize);
         Self { stream, buffers, unchecked_bytes: [0; 2], is_blocked: false }
     }
 
