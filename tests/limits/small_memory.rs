@@ -15,8 +15,8 @@ use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteGroupsRequest, DescribeAclsRequest,
-    FetchRequest, JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
-    SyncGroupRequest,
+    FetchRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
+    ProduceRequest, SyncGroupRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -712,5 +712,32 @@ fn the_assignment_of_a_classic_group_waits_if_its_record_does_not_fit() {
     let joined = join_classic(&mut wire, 10);
     assert_eq!(sync_classic(&mut wire, &joined, 70 << 20), ErrorCode::CoordinatorNotAvailable.number());
     assert_eq!(sync_classic(&mut wire, &joined, 20 << 20), 0);
+    check_peak(&node);
+}
+
+/// Each list was collected at once, and all of them together got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn lists_of_groups_take_turns() {
+    const GROUPS: usize = 300;
+    let node = start_coordinator("0");
+    let mut wire = node.connect();
+    for group in 0..GROUPS {
+        let partitions = vec![OffsetCommitRequestPartition::default()];
+        let topics = vec![OffsetCommitRequestTopic { name: "t".to_owned(), partitions, ..Default::default() }];
+        let request = OffsetCommitRequest { group_id: format!("{group:g>32000}"), topics, ..Default::default() };
+        let is_stored = || wire.call(&request, 8).expect("answers").topics[0].partitions[0].error_code == 0;
+        wait::until("the offset is stored", WITHIN, is_stored);
+    }
+
+    let wires: Vec<Wire> = (0..40).map(|_| node.connect()).collect();
+    std::thread::scope(|threads| {
+        for mut wire in wires {
+            threads.spawn(move || {
+                let listed = wire.call(&ListGroupsRequest::default(), 0).expect("answers");
+                assert_eq!(listed.groups.len(), GROUPS + 1);
+            });
+        }
+    });
     check_peak(&node);
 }

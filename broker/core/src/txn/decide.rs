@@ -70,8 +70,12 @@ impl TxnMachine {
                 None => Reply::Rejected(ErrorCode::TransactionalIdNotFound),
             }),
             Request::List => {
-                let all = self.transactions.iter().map(|(id, known)| self.description(id, known));
-                TxnVerdict::Reply(Reply::Listed(all.collect()))
+                let mut all = Vec::with_capacity(self.transactions.len());
+                for (id, known) in self.transactions.iter() {
+                    // A list shows no partitions, and those of all transactions could fill the memory.
+                    all.push(Description { partitions: Vec::new(), ..self.description(id, known) });
+                }
+                TxnVerdict::Reply(Reply::Listed(all))
             }
             Request::ListUnfinished => TxnVerdict::Reply(Reply::Listed(self.unfinished())),
             Request::MarkersWritten { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),

@@ -31,6 +31,8 @@ pub struct SharedRequest {
 /// The queue of broad requests.
 pub struct BroadRequests {
     thread: Arc<Pool>,
+    /// Held while the groups or transactions of this node are collected. That waits for replicas, so it does not take the thread.
+    listing: Arc<Pool>,
     memory: Arc<Pool>,
     /// Responses whose computation has not started. Equal requests share them, so no response is older than its
     /// request.
@@ -40,13 +42,20 @@ pub struct BroadRequests {
 impl BroadRequests {
     pub fn new(budget: &Budget) -> Self {
         let thread = budget.pools.add("broad_request_threads", 1, Hold::Brief);
-        Self { thread, memory: Arc::clone(&budget.responses), shared_responses: Mutex::default() }
+        let listing = budget.pools.add("coordinator_listings", 1, Hold::Brief);
+        Self { thread, listing, memory: Arc::clone(&budget.responses), shared_responses: Mutex::default() }
     }
 
     /// Runs the work once no other broad request is running. It gets the memory for its response, and has to correct the amount.
     pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
-        let (_thread, memory) = self.turn(party).await;
+        let (_thread, memory) = self.turn(&self.thread, party).await;
         tokio::task::block_in_place(|| work(memory))
+    }
+
+    /// Like [`Self::run`], for work that collects a list from all coordinators.
+    pub async fn run_listing<F: Future>(&self, party: Party, work: impl FnOnce(Permit) -> F) -> F::Output {
+        let (_listing, memory) = self.turn(&self.listing, party).await;
+        work(memory).await
     }
 
     /// Returns a response that is computed after this call, and shared with equal requests.
@@ -57,7 +66,7 @@ impl BroadRequests {
         answer: impl FnOnce() -> Bytes,
     ) -> (Bytes, Permit) {
         let awaited = Arc::clone(self.shared_responses.lock().entry(question.clone()).or_default());
-        let (_thread, mut memory) = self.turn(party).await;
+        let (_thread, mut memory) = self.turn(&self.thread, party).await;
         let response = awaited.get_or_init(|| {
             // Later requests may follow a change that this response misses, so they get a new one.
             self.shared_responses.lock().remove(&question);
@@ -68,14 +77,14 @@ impl BroadRequests {
         (response.clone(), memory)
     }
 
-    /// Waits for the thread and for memory, and never holds the first while it waits for the second.
-    async fn turn(&self, party: Party) -> (Permit, Permit) {
+    /// Waits for a place and for memory, and never holds the first while it waits for the second.
+    async fn turn(&self, places: &Arc<Pool>, party: Party) -> (Permit, Permit) {
         loop {
-            let thread = self.thread.take(party, 1).await;
+            let place = places.take(party, 1).await;
             if let Some(memory) = self.memory.try_take(party, BROAD_RESPONSE_BYTES) {
-                return (thread, memory);
+                return (place, memory);
             }
-            drop(thread);
+            drop(place);
             drop(self.memory.take(party, BROAD_RESPONSE_BYTES).await);
         }
     }

@@ -105,14 +105,16 @@ async fn describe_response(
     DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() }
 }
 
-pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, actions: &mut Actions) -> Answer {
-    let coordinators = context.shell.node.groups();
-    let waiting: Vec<_> = coordinators
-        .iter()
-        .map(|coordinator| submit_to(context, coordinator, Request::List(request.clone()), actions))
-        .collect();
+pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
-    context.respond_later(async move {
+    context.respond_listing(async move {
+        let mut actions = Actions::default();
+        let mut waiting = Vec::new();
+        for coordinator in owned_context.shell.node.groups() {
+            waiting.push(submit_to(&owned_context, &coordinator, Request::List(request.clone()), &mut actions));
+        }
+        actions.run(&owned_context.shell.notifiers);
+
         let mut response = ListGroupsResponse::default();
         for waiting in waiting {
             match coordinator_reply(waiting).await {

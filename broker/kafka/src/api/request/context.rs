@@ -261,13 +261,31 @@ impl RequestContext {
     ) -> Answer {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
-            let build_response = |mut memory: Permit| {
-                let response = context.encode(&body(&context), Vec::new());
-                memory.resize(response.len());
-                Response { memory: Some(Box::new(memory)), ..response }
-            };
+            let build_response = |memory| context.encode_counted(&body(&context), memory);
             context.shell.broad_requests.run(context.response_party(), build_response).await
         }))
+    }
+
+    /// Responds with a list that `body` collects from all coordinators. Only one such list is collected at a time.
+    pub(crate) fn respond_listing<M: Message + Send + 'static>(
+        &self,
+        body: impl Future<Output = M> + Send + 'static,
+    ) -> Answer {
+        let context = self.clone();
+        let started = Instant::now();
+        Answer::Exclusive(Box::pin(async move {
+            let build_response = |memory| body.map(|body| context.encode_counted(&body, memory));
+            let response = context.shell.broad_requests.run_listing(context.response_party(), build_response).await;
+            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            response
+        }))
+    }
+
+    /// Encodes a response that counts in the pool of responses until it is sent.
+    fn encode_counted<M: Message>(&self, body: &M, mut memory: Permit) -> Response {
+        let response = self.encode(body, Vec::new());
+        memory.resize(response.len());
+        Response { memory: Some(Box::new(memory)), ..response }
     }
 
     /// Like [`Self::respond_broad`], but equal requests share the response.

@@ -89,13 +89,15 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
         older_than_ms: request.duration_filter,
     };
 
-    let mut actions = Actions::default();
-    let coordinators = context.shell.node.txns().into_iter();
-    let pending: Vec<_> =
-        coordinators.map(|coordinator| submit_to(context, &coordinator, Request::List, &mut actions)).collect();
-    actions.run(&context.shell.notifiers);
     let context_later = context.clone();
-    context.respond_later(async move {
+    context.respond_listing(async move {
+        let mut actions = Actions::default();
+        let mut pending = Vec::new();
+        for coordinator in context_later.shell.node.txns() {
+            pending.push(submit_to(&context_later, &coordinator, Request::List, &mut actions));
+        }
+        actions.run(&context_later.shell.notifiers);
+
         let mut transactions = Vec::new();
         for pending in pending {
             match coordinator_reply(pending).await {
