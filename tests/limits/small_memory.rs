@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{self, concatenated};
 use highwater_protocol::message::create_acls_request::AclCreation;
+use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -15,8 +16,8 @@ use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteGroupsRequest, DescribeAclsRequest,
-    FetchRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
-    ProduceRequest, SyncGroupRequest,
+    DescribeConfigsRequest, FetchRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest,
+    OffsetFetchRequest, ProduceRequest, SyncGroupRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -739,5 +740,22 @@ fn lists_of_groups_take_turns() {
             });
         }
     });
+    check_peak(&node);
+}
+
+/// The settings of 10,000 topics got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn settings_are_described_as_far_as_they_fit() {
+    const TOPIC: i8 = 2;
+    let node = start();
+    let resource =
+        DescribeConfigsResource { resource_type: TOPIC, resource_name: "t".to_owned(), ..Default::default() };
+    let request =
+        DescribeConfigsRequest { resources: vec![resource; 20_000], include_documentation: true, ..Default::default() };
+
+    let results = node.connect().call(&request, 4).expect("answers").results;
+    let codes = [results[2000].error_code, results[19_999].error_code];
+    assert_eq!(codes, [0, ErrorCode::ThrottlingQuotaExceeded.number()]);
     check_peak(&node);
 }

@@ -23,6 +23,7 @@ use highwater_protocol::message::list_config_resources_response::ConfigResource;
 use highwater_protocol::message::{
     DescribeConfigsRequest, DescribeConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
+use highwater_protocol::records::memory;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::broad_requests;
 use highwater_services::security::access::Resource;
@@ -42,10 +43,17 @@ fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest
     let image = context.shell.image();
     let rights = context.rights(&image);
     let unknown = request.resources.iter().find(|resource| !is_known(resource.resource_type));
-    let results = request.resources.iter().map(|resource| {
-        // As in Kafka, one unknown resource type rejects the whole request.
-        let described = match unknown {
-            Some(unknown) => Err(unknown_resource_type(unknown.resource_type)),
+    // As in Kafka, one unknown resource type rejects the whole request.
+    let mut rejection = unknown.map(|unknown| unknown_resource_type(unknown.resource_type));
+
+    let mut results = Vec::with_capacity(request.resources.len());
+    let mut response_bytes = 0;
+    for resource in &request.resources {
+        if rejection.is_none() && (results.len() + 1) % broad_requests::BROAD == 0 {
+            rejection = check_memory(response_bytes).err();
+        }
+        let described = match &rejection {
+            Some(rejection) => Err(rejection.clone()),
             None => entries(&rights, resource, request),
         };
         let mut result = DescribeConfigsResult {
@@ -61,9 +69,26 @@ fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest
                 result.error_message = Some(message);
             }
         }
-        result
-    });
-    DescribeConfigsResponse { results: results.collect(), ..DescribeConfigsResponse::default() }
+        response_bytes += result.configs.iter().map(encoded_bytes).sum::<usize>();
+        results.push(result);
+    }
+    DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
+}
+
+/// Checks that a response of this size can still be encoded, into a buffer that is copied when it grows.
+fn check_memory(response_bytes: usize) -> Result<(), Rejection> {
+    memory::reserve(2 * response_bytes).map(drop).map_err(|error| {
+        let message = format!("too many settings to describe at once: name fewer resources ({error})");
+        Rejection::new(ErrorCode::ThrottlingQuotaExceeded, message)
+    })
+}
+
+/// Estimates the size of a setting in the response.
+fn encoded_bytes(setting: &DescribeConfigsResourceResult) -> usize {
+    const FIXED_BYTES: usize = 10;
+    let value_bytes = setting.value.as_ref().map_or(0, String::len);
+    let documentation_bytes = setting.documentation.as_ref().map_or(0, String::len);
+    (FIXED_BYTES + setting.name.len() + value_bytes) * (1 + setting.synonyms.len()) + documentation_bytes
 }
 
 fn is_known(kind: i8) -> bool {
