@@ -759,3 +759,18 @@ fn settings_are_described_as_far_as_they_fit() {
     assert_eq!(codes, [0, ErrorCode::ThrottlingQuotaExceeded.number()]);
     check_peak(&node);
 }
+
+/// With 16,000 topics, this list got the node killed.
+#[test]
+#[ignore = "needs root"]
+fn the_console_lists_many_partitions_only_if_memory_is_free() {
+    let node = start();
+    node.create_topic("wide", 4200, &[]);
+    let caller = node.caller();
+    assert_eq!(caller.get("/console/api/topics").status, 200);
+
+    set_limit(&node, used_bytes(&node) / 2);
+    let answer = caller.get("/console/api/topics");
+    let message = String::from_utf8_lossy(&answer.bytes(429)).into_owned();
+    assert!(message.contains("cannot list") && message.contains("give the node more memory"), "{message}");
+}

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 /// How long a page waits for a node before it does without that node's part.
 pub(super) const PART_WAIT: Duration = Duration::from_secs(2);
+/// The memory that the list of topics takes for each topic and each partition.
+pub(super) const LISTED_TOPIC_BYTES: usize = 2048;
+pub(super) const LISTED_PARTITION_BYTES: usize = 1024;
 /// Groups that are described at the same time.
 pub(super) const CONCURRENT_GROUPS: usize = 16;
 /// Transactions that are described at the same time.

@@ -14,11 +14,12 @@ use highwater_common::{cleanup, units};
 use highwater_core::config::schema::SchemaRules;
 use highwater_core::controller::image;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::memory;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use super::limits::PART_WAIT;
+use super::limits::{LISTED_PARTITION_BYTES, LISTED_TOPIC_BYTES, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
 
 /// In DeleteRecords, this offset stands for the high watermark.
@@ -95,9 +96,16 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let admin = caller.client().await?.admin();
     let topics = admin.list_topics().await?;
     let time = caller.shell.clock().wall.0;
+    let partition_count: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+    let needed_bytes = topics.len() * LISTED_TOPIC_BYTES + partition_count * LISTED_PARTITION_BYTES;
+    let _reserved = memory::reserve(needed_bytes)
+        .map_err(|error| HttpError::busy(format!("cannot list {} topics: {error}", topics.len())))?;
+
     let logs = Logs::of(&admin, &topics).await;
-    let topics: Vec<Value> = topics.iter().map(|topic| describe_topic(topic, &logs)).collect();
-    Ok(Json(json!({ "topics": topics, "time": time, "missing": logs.missing })))
+    let mut answer = json!({ "time": time, "missing": logs.missing });
+    // `json!` would copy the list.
+    answer["topics"] = topics.iter().map(|topic| describe_topic(topic, &logs)).collect();
+    Ok(Json(answer))
 }
 
 fn describe_topic(topic: &Topic, logs: &Logs) -> Value {
