@@ -13,6 +13,7 @@ use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
 use highwater_common::position::Position;
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_kafka::server::limits::MEMORY_WAIT;
 use highwater_node::{FetchWaiter, Partition};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
@@ -23,7 +24,9 @@ use highwater_protocol::message::fetch_response::{AbortedTransaction, PartitionD
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, Request};
 use highwater_protocol::records::batch::Batch;
+use highwater_protocol::records::memory::UNRESERVED_BYTES;
 use highwater_protocol::wire::Payload;
+use highwater_services::base::memory::{Reservation, reserve_within};
 use highwater_services::read;
 use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
@@ -348,7 +351,10 @@ impl RecordReader {
         let bucket_deadline = Instant::now() + HTTP_BUCKET_WAIT;
         loop {
             let fetched = match self.leader(partition) {
-                Ok(leader) => self.fetch(leader, &[(partition.clone(), from)], wait).await.remove(0),
+                Ok(leader) => {
+                    let _reserved = self.reserve_large_batch(leader, partition, from).await?;
+                    self.fetch(leader, &[(partition.clone(), from)], wait).await.remove(0)
+                }
                 Err(error) => Err(error),
             };
 
@@ -365,6 +371,22 @@ impl RecordReader {
             }
             sleep(HTTP_LEADER_RETRY).await;
         }
+    }
+
+    /// A fetch brings its first batch whole, however large. A leader reserves memory for it, and a follower does so here.
+    async fn reserve_large_batch(
+        &self,
+        leader: i32,
+        partition: &TopicPartition,
+        from: i64,
+    ) -> Result<Reservation, HttpError> {
+        let is_leader = leader == self.caller.shell.node.identity().node_id;
+        let bytes = if is_leader { 0 } else { self.bytes_here(partition, from).unwrap_or(0) };
+        if bytes <= UNRESERVED_BYTES {
+            return Ok(Reservation::default());
+        }
+        let reserved = reserve_within(bytes, MEMORY_WAIT).await;
+        reserved.map_err(|error| HttpError::busy(format!("{partition}: cannot read offset {from}: {error}")))
     }
 
     async fn call<R: Request + Sync>(
