@@ -212,9 +212,7 @@ impl Arrival {
         }
         // Large bodies that each held a part of their memory would wait for each other.
         let rest = if self.bytes > READ_BYTES { self.announced_rest() } else { 0 };
-        if rest == 0 || self.port.budget.memory.counts_announced_lengths() {
-            self.reserve(self.bytes.saturating_add(rest)).await?;
-        }
+        self.reserve(self.bytes.saturating_add(rest)).await?;
         Ok(Some(piece))
     }
 
