@@ -373,20 +373,25 @@ impl RecordReader {
         }
     }
 
-    /// A fetch brings its first batch whole, however large. A leader reserves memory for it, and a follower does so here.
+    /// A fetch brings its first batch whole, however large. This node's replica knows its size, whoever leads.
     async fn reserve_large_batch(
         &self,
         leader: i32,
         partition: &TopicPartition,
         from: i64,
     ) -> Result<Reservation, HttpError> {
-        let is_leader = leader == self.caller.shell.node.identity().node_id;
-        let bytes = if is_leader { 0 } else { self.bytes_here(partition, from).unwrap_or(0) };
+        let bytes = self.bytes_here(partition, from).unwrap_or(0);
         if bytes <= UNRESERVED_BYTES {
             return Ok(Reservation::default());
         }
-        let reserved = reserve_within(bytes, MEMORY_WAIT).await;
-        reserved.map_err(|error| HttpError::busy(format!("{partition}: cannot read offset {from}: {error}")))
+
+        // A leader has a second copy while it responds, and reserves that one itself.
+        let copies = if leader == self.caller.shell.node.identity().node_id { 2 } else { 1 };
+        let mut reserved = reserve_within(copies * bytes, MEMORY_WAIT)
+            .await
+            .map_err(|error| HttpError::busy(format!("{partition}: cannot read offset {from}: {error}")))?;
+        reserved.shrink_to(bytes);
+        Ok(reserved)
     }
 
     async fn call<R: Request + Sync>(
