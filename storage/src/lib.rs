@@ -33,6 +33,7 @@ mod opening;
 mod parallel;
 #[cfg(feature = "planted")]
 pub mod planted;
+pub mod policy;
 pub mod reader;
 mod recovery;
 pub mod scheduler;

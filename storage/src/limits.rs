@@ -24,6 +24,16 @@ pub const TAIL_BATCHES: usize = 32;
 pub const WALK_BYTES: usize = 256 * 1024;
 /// A log with this many unsynced bytes is synced in the background.
 pub const SYNC_BYTES: u64 = 64 << 20;
+/// This many bytes of a log are synced in its segments even if the disk is not the limit.
+pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
+/// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
+pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
+/// Largest number of unflushed bytes in all logs together. Above it, all producers wait.
+pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;
+/// What all producers share from one flush to the next while the unsynced bytes are near their limit.
+pub const RESERVE_ROUND_BYTES: u64 = 32 << 10;
+/// Producers count as silent until they have appended this many bytes. A few small records do not end the silence.
+pub const SILENCE_BYTES: u64 = 32 << 10;
 /// How long a flush may take under a flood, but at least so many delays of the disk. Syncs cost about three of them.
 pub const FLUSH_TIME: Duration = Duration::from_millis(50);
 /// See [`FLUSH_TIME`].
@@ -91,6 +101,11 @@ pub const TIMESTAMP_BYTES: u64 = 64 << 20;
 pub const INFLATED_BYTES: usize = 256 << 20;
 
 const _: () = assert!(FIRST_JOURNAL_BYTES.is_multiple_of(BLOCK as u64), "journal files consist of whole blocks");
+
+const _: () = assert!(
+    SEGMENT_SYNC_BYTES < UNFLUSHED_BYTES,
+    "one log must reach the size for a segment sync before producers wait"
+);
 
 /// Most bytes of batches in a block of an object, unless one batch is larger. A read from the bucket is one request for a whole
 /// block, and a GiB should take fewer than 300 even if batches of 1 MB fit badly.

@@ -34,14 +34,13 @@ use crate::journal::place::Place;
 use crate::journal::record::{Change, HardState, LogChanges, LogId};
 use crate::journal::{self, InitialJournalState, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
-use crate::limits::{
-    BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LEAST_WINDOW_BYTES, LOGS_CREATED_TOGETHER,
-};
+use crate::limits::{BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LOGS_CREATED_TOGETHER};
 use crate::log::{Log, LogHandle, Snapshot};
 use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
 pub use crate::opening::OpenedLog;
 use crate::opening::Opening;
+use crate::policy::LeastSizes;
 use crate::recovery;
 use crate::scheduler::{PlainThreads, Scheduler};
 use crate::scrub::Scrub;
@@ -66,8 +65,8 @@ pub struct Options {
     pub open_files: usize,
     /// Memory for indexes that had to be rebuilt. Each mapped or open index file counts as a share of it.
     pub index_bytes: usize,
-    /// The least bytes of background work that may be at the device at a time. Simulations have small logs, and lower it.
-    pub least_window_bytes: u64,
+    /// The lower limits of the disk policy.
+    pub least_sizes: LeastSizes,
     /// How many threads each kind of background work may have.
     pub parallelism: usize,
     /// The threads and the clock of the process.
@@ -76,7 +75,7 @@ pub struct Options {
 
 impl Options {
     fn new_disk_queue(&self) -> DiskQueue {
-        DiskQueue::new(Arc::clone(&self.scheduler), self.least_window_bytes)
+        DiskQueue::new(Arc::clone(&self.scheduler), self.least_sizes)
     }
 }
 
@@ -90,7 +89,7 @@ impl Default for Options {
             free_space_floor_bytes: 256 << 20,
             open_files: 512,
             index_bytes: 128 << 20,
-            least_window_bytes: LEAST_WINDOW_BYTES,
+            least_sizes: LeastSizes::default(),
             parallelism: 1,
             scheduler: Arc::new(PlainThreads),
         }
@@ -182,7 +181,6 @@ pub struct Store {
     no_room_at: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
-    is_write_back_behind: AtomicBool,
     /// Only used if the journal has a disk of its own.
     journal_queue: DiskQueue,
     scrub: Scrub,
@@ -251,7 +249,6 @@ impl Store {
             missing_journal_bytes: AtomicU64::new(0),
             no_room_at: AtomicU64::new(0),
             is_busy: AtomicBool::new(false),
-            is_write_back_behind: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),
             left_behind: Mutex::default(),

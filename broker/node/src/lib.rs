@@ -36,7 +36,6 @@ pub use crate::replica::release::KeptFor;
 pub use base::bucket;
 pub use base::clock::{Clock, MajorityTime};
 pub use base::flush::{FlushReport, FlushedReplicas};
-pub use base::flush_rule::FlushTime;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};
 pub use base::options::NodeOptions;
 pub use base::outbox::{DeferredAction, Outbox, Urgency};

@@ -8,12 +8,6 @@ pub const HANGING_CHECK_MS: u64 = 15_000;
 /// How often a leader reports the end of a promoted partition, until the image has it.
 pub const PROMOTION_RETRY_MS: u64 = 500;
 
-/// This many bytes of a log are synced in its segments even if the disk is not the limit.
-pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
-
-/// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
-pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
-
 /// The thread that appends so many bytes computes their checksum for the journal. For fewer, combining it costs the flusher as much.
 pub const EARLY_CRC_BYTES: usize = 2048;
 
@@ -28,9 +22,6 @@ pub const POSTPONED_MESSAGES: usize = 256;
 
 /// Most bytes of batches that a leader holds back to write them together.
 pub const HELD_BYTES: usize = 1 << 20;
-
-/// Largest number of unflushed bytes in all logs together. Above it, all producers wait.
-pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;
 
 /// Largest Raft message, in bytes of entries.
 pub const RAFT_MESSAGE_BYTES: u64 = 1024 * 1024;
@@ -295,7 +286,7 @@ pub const SCRUB_BYTES: u64 = 256 * 1024;
 /// The pause after the scrub has verified all segments.
 pub const SCRUB_PAUSE_MS: u64 = 600_000;
 
-/// A partition gets a new start point only after it has grown by this many times [`LEAST_SEGMENT_SYNC_BYTES`]: 1 MiB.
+/// A partition gets a new start point only after it has grown by this many times the least bytes for a segment sync: 1 MiB.
 pub const START_POINT_FACTOR: usize = 128;
 
 /// It must also have grown by this many times the size of its last one.
@@ -303,11 +294,6 @@ pub const BYTES_PER_START_POINT_BYTE: usize = 64;
 
 /// Snapshots kept per machine: the newest, and the one before it while the newest is being replaced.
 pub const SNAPSHOTS_KEPT: usize = 2;
-
-const _: () = assert!(
-    SEGMENT_SYNC_BYTES < UNFLUSHED_BYTES,
-    "one log must reach the size for a segment sync before producers wait"
-);
 
 const _: () =
     assert!(NEW_SEGMENT_BYTES <= ROLL_FREE_BYTES, "a new segment must fit into the free space that a roll requires");

@@ -40,7 +40,6 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
             ..Options::default()
         },
         boot: current_boot(&config.dir),
-        least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
         least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
         scrub_bytes_per_second: config.scrub_bytes_per_second,
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,

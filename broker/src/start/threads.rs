@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use highwater_kafka::server::disconnect::ClosedPorts;
 use highwater_node::tiering::Tiering;
-use highwater_node::{Fatal, FlushReport, FlushTime, FlushedReplicas, Node, Urgency};
+use highwater_node::{Fatal, FlushReport, FlushedReplicas, Node, Urgency};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::admission::Admission;
 use highwater_services::base::budget::Budget;
@@ -29,6 +29,7 @@ use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
 use highwater_storage::limits::OPERATION_BYTES;
+use highwater_storage::policy::FlushTime;
 
 /// Exit status after a fatal error.
 const EXIT_FATAL: i32 = 70;
@@ -196,7 +197,6 @@ impl NodeThreads {
             let stopwatch = (self.node.unflushed_bytes() as u64 > OPERATION_BYTES).then(ProcessorStopwatch::start);
             let flushed = self.timed_flush(|| self.node.flush_without_steps(&mut replicas, &mut actions));
             let processor = stopwatch.map_or(Duration::ZERO, ProcessorStopwatch::elapsed);
-            let waiting_bytes = self.node.unflushed_bytes();
             if flushed.is_some_and(|(report, _)| report.logs > SMALL_FLUSH_LOGS) {
                 self.step_on_workers(replicas);
             } else {
@@ -207,13 +207,12 @@ impl NodeThreads {
             let Some((report, took)) = flushed else { continue };
             pacer.record_flush(started, report.writes);
             let time = FlushTime { disk: took.saturating_sub(processor), processor };
-            self.admission.record_flush(&report, time.disk);
-            let should_grow = self.node.record_flush_time(&report, time);
+            let growth_wait = self.node.record_flush_time(&report, time);
+            self.admission.wake();
             // This may hang like a flush.
             self.timed_flush(|| self.node.renew_disk_delay().map(|()| None));
-            if should_grow {
-                let expected_bytes = (waiting_bytes + report.bytes).min(self.admission.limit_bytes() as usize);
-                let_flush_grow(took, expected_bytes, || self.node.unflushed_bytes());
+            if let Some(wait) = growth_wait {
+                let_flush_grow(wait, || self.node.unflushed_bytes());
             }
         }
     }

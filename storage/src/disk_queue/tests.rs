@@ -29,7 +29,7 @@ struct TimedDisk {
 impl TimedDisk {
     fn new(delay_us: u64, mb_per_second: u64) -> Self {
         let clock = Arc::new(ManualClock::default());
-        let queue = DiskQueue::new(clock.clone(), LEAST_WINDOW_BYTES);
+        let queue = DiskQueue::new(clock.clone(), LeastSizes::default());
         Self { clock, queue, delay: Duration::from_micros(delay_us), mb_per_second }
     }
 
@@ -117,7 +117,7 @@ fn one_quick_piece_does_not_widen_the_window() {
 #[test]
 fn kinds_take_turns_however_many_threads_one_has() {
     use DiskWork::{Compaction, Read, WriteBack};
-    let queue = &DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
+    let queue = &DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());
     let order = &Mutex::new(Vec::new());
     let _hanging = queue.turn(Read, LEAST_WINDOW_BYTES);
     let running = queue.turn(Read, 1);
@@ -127,19 +127,19 @@ fn kinds_take_turns_however_many_threads_one_has() {
                 let _turn = queue.turn(work, 1);
                 order.lock().push(work);
             });
-            while queue.state.lock().lines.iter().flatten().count() + order.lock().len() == earlier {
+            while queue.state.lock().lines.waiter_count() + order.lock().len() == earlier {
                 std::thread::yield_now();
             }
         }
         drop(running);
     });
     assert_eq!(*order.lock(), [Compaction, WriteBack, Read, WriteBack, Read, Read]);
-    assert_eq!(queue.state.lock().running_pieces, 1);
+    assert!(queue.is_busy());
 }
 
 #[test]
 fn a_read_in_pieces_ends_with_the_file() {
-    let queue = DiskQueue::new(Arc::new(PlainThreads), 20);
+    let queue = DiskQueue::new(Arc::new(PlainThreads), LeastSizes { window_bytes: 20, ..LeastSizes::default() });
     let file = SimDisk::new().open(Path::new("/file"), OpenMode::CreateNew).unwrap();
     let content = Vec::from_iter(0..100);
     file.write_at(&[&content], 0).unwrap();
@@ -165,29 +165,13 @@ fn no_write_of_a_new_file_is_larger_than_the_least_piece() {
 /// Reads made a flush slow, the next one large, and so the window wider, until a reader had most of the disk.
 #[test]
 fn one_window_begins_during_a_flush_unless_that_hangs() {
-    let queue = DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
+    let queue = DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());
     let has_room_after_a_piece = || {
         drop(queue.turn(DiskWork::Read, queue.piece_bytes()));
-        queue.state.lock().has_room_for(1, Duration::ZERO)
+        queue.policy().has_room_for(1, Duration::ZERO)
     };
     let flush = queue.begin_flush();
     assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true, false, true, false]);
     drop(flush);
     assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true; 4]);
-}
-
-#[test]
-fn reads_are_throttled_only_while_producers_need_the_disk() {
-    let queue = DiskQueue::new(Arc::new(PlainThreads), LEAST_WINDOW_BYTES);
-    let piece_bytes = queue.piece_bytes();
-    let pauses = |bytes, now| [(); 3].map(|()| queue.state.lock().pause_before(bytes, now).as_millis());
-    queue.note_full_disk();
-    assert_eq!(pauses(piece_bytes, Duration::ZERO), [0, 25, 50]);
-    queue.set_write_back_lagging(true);
-    assert_eq!(pauses(piece_bytes / 4, DISK_MEMORY), [0, 6, 12]);
-    assert!(!queue.has_work_to_spare());
-
-    queue.set_write_back_lagging(false);
-    assert_eq!(pauses(piece_bytes, DISK_MEMORY), [0; 3]);
-    assert!(queue.has_work_to_spare());
 }

@@ -85,12 +85,12 @@ impl Store {
     /// error must end the process.
     pub fn renew_delay(&self) -> Result<(), StorageError> {
         let queue = self.journal_queue();
-        if !queue.is_delay_outdated() {
+        if !queue.policy().is_delay_outdated(queue.scheduler.now()) {
             return Ok(());
         }
 
         let _priority = queue.begin_flush();
-        queue.hold_back_work();
+        queue.policy().hold_back_work();
         // This record waits behind the work that is at the device, so that the next one has the disk to itself.
         if queue.is_busy() {
             self.write_journal(&[])?;

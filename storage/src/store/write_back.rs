@@ -12,17 +12,13 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use super::Store;
 use crate::disk::WriteBack;
 use crate::disk_queue::DiskWork;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
-use crate::limits::{
-    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, RANGES_PER_PIECE,
-    SORTED_LOGS_PER_PIECE, URGENT_PIECES, WRITE_BACK_PASSES,
-};
+use crate::limits::{DIRTY_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, SORTED_LOGS_PER_PIECE, WRITE_BACK_PASSES};
 use crate::log::LogHandle;
 use crate::segment::Segment;
 
@@ -35,20 +31,20 @@ struct Piece {
 }
 
 impl Store {
-    /// Writes back some of the logs with the most dirty bytes, if there are more than a few pieces. `unflushed_bytes` do not
-    /// count, because their flush may sync them, and neither do logs with fewer than `least_bytes`. Returns whether it has
-    /// written anything.
-    pub fn write_back(&self, unflushed_bytes: u64, least_bytes: u64) -> bool {
-        let piece_bytes = self.disk_queue().paced_piece_bytes();
-        let allowed = unflushed_bytes + DIRTY_PIECES * piece_bytes;
+    /// Writes back some of the logs with the most dirty bytes, if the policy allows fewer. Returns whether it has written anything.
+    pub fn write_back(&self, unflushed_bytes: u64) -> bool {
+        // The policy learns nothing while there are no flushes.
+        let is_disk_the_limit = unflushed_bytes > 0 && self.journal_queue().policy().is_disk_the_limit();
+        let plan = self.disk_queue().policy().plan_write_back(unflushed_bytes, is_disk_the_limit);
         let mut logs = Vec::new();
-        if self.unsynced_bytes() > allowed {
-            logs = self.dirty_logs(least_bytes.clamp(piece_bytes / RANGES_PER_PIECE, piece_bytes));
+        if self.unsynced_bytes() > plan.allowed_bytes {
+            logs = self.dirty_logs(plan.least_log_bytes);
         }
+
         let dirty_bytes: u64 = logs.iter().map(|(bytes, _)| bytes).sum();
-        self.is_write_back_behind.store(dirty_bytes > allowed + BEHIND_PIECES * piece_bytes, Ordering::Relaxed);
-        self.disk_queue().set_write_back_lagging(dirty_bytes > allowed + LAGGING_PIECES * piece_bytes);
-        if dirty_bytes <= allowed {
+        let backlog = dirty_bytes.saturating_sub(plan.allowed_bytes);
+        self.disk_queue().policy().record_write_back_backlog(backlog);
+        if backlog == 0 {
             return false;
         }
 
@@ -67,11 +63,6 @@ impl Store {
             self.write_piece(piece);
         }
         true
-    }
-
-    /// Whether bytes become dirty faster than [`Self::write_back`] gets them to the device.
-    pub fn is_write_back_behind(&self) -> bool {
-        self.is_write_back_behind.load(Ordering::Relaxed)
     }
 
     /// Syncs logs without holding up flushes. Returns the results in the order of the logs.
@@ -132,10 +123,10 @@ impl Store {
         self.write_piece(piece);
     }
 
-    /// The size of the next piece. It outgrows those of other work as the unsynced bytes near their limit.
+    /// The size of the next piece.
     fn write_back_bytes(&self) -> u64 {
-        let pieces = 1 + URGENT_PIECES * self.unsynced_bytes() / self.options.unsynced_limit_bytes.max(1);
-        pieces.min(URGENT_PIECES) * self.disk_queue().piece_bytes()
+        let now = self.options.scheduler.now();
+        self.disk_queue().policy().write_back_piece_bytes(self.unsynced_bytes(), self.options.unsynced_limit_bytes, now)
     }
 
     fn write_piece(&self, piece: Piece) {

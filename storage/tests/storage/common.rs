@@ -16,6 +16,7 @@ use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, HardState, LogChanges};
 use highwater_storage::log::{Log, Snapshot};
+use highwater_storage::policy::LeastSizes;
 use highwater_storage::store::{OpenedStore, Options, Store};
 use highwater_storage::transfer::{IncomingTransfer, OutgoingTransfer};
 
@@ -86,7 +87,7 @@ pub(crate) fn small_options() -> Options {
         journal_file_bytes: 16 << 10,
         unsynced_limit_bytes: 1 << 20,
         free_space_floor_bytes: 0,
-        least_window_bytes: 512,
+        least_sizes: LeastSizes { window_bytes: 512, ..LeastSizes::default() },
         open_files: 4,
         index_bytes: 16 << 10,
         ..Options::default()

@@ -10,6 +10,7 @@ use highwater_storage::entry::FrameKind;
 use highwater_storage::journal::{Replay, replay};
 use highwater_storage::limits::{BLOCK, UNUSED_JOURNAL_CHECK_BYTES};
 use highwater_storage::log::{Log, Snapshot};
+use highwater_storage::policy::LeastSizes;
 use highwater_storage::store::{Options, Store};
 
 use crate::common::{append_batch, append_internal, content, flush, open_with, small_options};
@@ -28,7 +29,8 @@ struct BusyStore {
 impl BusyStore {
     fn new() -> Self {
         let disk = SimDisk::new();
-        let options = Options { journal_file_bytes: FILE_BYTES, least_window_bytes: FILE_BYTES, ..small_options() };
+        let least_sizes = LeastSizes { window_bytes: FILE_BYTES, ..LeastSizes::default() };
+        let options = Options { journal_file_bytes: FILE_BYTES, least_sizes, ..small_options() };
         let store = open_with(&disk, 1, options).unwrap().store;
         let mut log = store.create_log("one", &Snapshot::default()).unwrap();
         append_internal(&mut log, FrameKind::Noop, 1);

@@ -24,11 +24,11 @@ fn write_back_takes_pieces_of_the_largest_log_and_makes_nothing_durable() {
     let unsynced = store.unsynced_bytes();
     let piece = store.disk_queue().window_bytes() / 2;
 
-    assert!(!store.write_back(unsynced, 1), "the flush of these bytes may sync them");
-    assert!(store.write_back(0, 1));
+    assert!(!store.write_back(unsynced), "the flush of these bytes may sync them");
+    assert!(store.write_back(0));
     assert_eq!(dirty(), [before[0], before[1] - piece]);
 
-    while store.write_back(0, 1) {}
+    while store.write_back(0) {}
     assert!(dirty().iter().sum::<u64>() <= DIRTY_PIECES * piece);
     assert_eq!(store.unsynced_bytes(), unsynced);
 

@@ -11,11 +11,12 @@ use highwater_core::config::Settings;
 use highwater_core::controller::features::Supported;
 use highwater_core::controller::image::Listener;
 use highwater_core::controller::registration::Registration;
-use highwater_node::limits::{LEAST_PEER_WINDOW_BYTES, LEAST_SEGMENT_SYNC_BYTES};
+use highwater_node::limits::LEAST_PEER_WINDOW_BYTES;
 use highwater_node::{Clock, DeferredAction, FetchWaiter, Formation, Node, NodeError, NodeOptions, Outbox, Urgency};
 use highwater_protocol::ids::{Monotonic, PartitionId, Timestamp};
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::journal::record::Boot;
+use highwater_storage::policy::LeastSizes;
 use highwater_storage::store::Options;
 
 use crate::chance::Chance;
@@ -300,7 +301,6 @@ impl Host {
                 parallelism: (workers / 2).clamp(1, 8),
                 ..Options::default()
             },
-            least_segment_sync_bytes: LEAST_SEGMENT_SYNC_BYTES,
             least_peer_window_bytes: LEAST_PEER_WINDOW_BYTES,
             ..small
         }
@@ -322,15 +322,17 @@ impl Host {
             storage: Options {
                 journal_file_bytes: 1 << 20,
                 free_space_floor_bytes: FREE_BYTES,
-                least_window_bytes: 4096,
+                // Records are small here, and flushes should take both ways. Node 1 also gets many start points by this.
+                least_sizes: LeastSizes {
+                    window_bytes: 4096,
+                    segment_sync_bytes: if self.node_id == 1 { 5 } else { 25 },
+                },
                 open_files: 64,
                 index_bytes: 64 << 10,
                 parallelism: if self.node_id % 3 == 0 { 3 } else { 1 },
                 ..Options::default()
             },
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),
-            // Records are small here, and flushes should take both ways. Node 1 also gets many start points by this.
-            least_segment_sync_bytes: if self.node_id == 1 { 5 } else { 25 },
             // Some windows should often be full, and others have room for small appends.
             least_peer_window_bytes: if self.node_id % 2 == 0 { 256 } else { 16 << 10 },
             scrub_bytes_per_second: 5_000,

@@ -10,18 +10,15 @@ use std::time::Duration;
 
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, LogId};
+use highwater_storage::limits::{SILENCE_BYTES, UNFLUSHED_BYTES};
 use highwater_storage::log::LogHandle;
+use highwater_storage::policy::{FlushObservation, FlushTime, GrowthWait, LogPlan};
 use highwater_storage::scheduler::Scheduler;
 use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
 
-use crate::base::flush_rule::{FlushRule, FlushTime, FlushTiming};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, ReplicaError};
-use crate::limits::UNFLUSHED_BYTES;
-
-/// Producers count as silent until they have appended so many bytes. A few small records do not end the silence.
-const SILENCE_BYTES: u64 = 32 << 10;
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
@@ -78,6 +75,8 @@ pub struct FlushReport {
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
     silence: Duration,
+    /// The bytes that were queued at its end.
+    waiting_bytes: usize,
 }
 
 /// The replicas whose entries a flush has made durable, and which have yet to confirm or commit them. Any thread can do that,
@@ -111,13 +110,12 @@ pub(crate) struct FlushQueue {
     scheduler: Arc<dyn Scheduler>,
     /// Held while a flush runs.
     running: Mutex<()>,
-    rule: Mutex<FlushRule>,
     /// Why the journal failed. After a failure nothing is flushed, accepted or acknowledged any more.
     failure: OnceLock<String>,
 }
 
 impl FlushQueue {
-    pub(crate) fn new(least_segment_sync_bytes: usize, scheduler: Arc<dyn Scheduler>) -> Self {
+    pub(crate) fn new(scheduler: Arc<dyn Scheduler>) -> Self {
         Self {
             waiting: Mutex::default(),
             bytes: AtomicUsize::new(0),
@@ -125,7 +123,6 @@ impl FlushQueue {
             silent_since: Mutex::default(),
             scheduler,
             running: Mutex::default(),
-            rule: Mutex::new(FlushRule::new(least_segment_sync_bytes)),
             failure: OnceLock::new(),
         }
     }
@@ -240,7 +237,14 @@ impl FlushQueue {
         let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
         let silence = self.scheduler.now().saturating_sub(*self.silent_since.lock());
-        let report = FlushReport { writes, logs: waiting.len(), bytes, segments_synced, silence };
+        let report = FlushReport {
+            writes,
+            logs: waiting.len(),
+            bytes,
+            segments_synced,
+            silence,
+            waiting_bytes: counted - bytes,
+        };
 
         // Only now may the replicas acknowledge: segments and record are durable. A log with synced segments needs the
         // record too, which has its hard state and truncations (safety rules 3 and 4).
@@ -259,8 +263,8 @@ impl FlushQueue {
 
     /// Takes all requests of a log or none, so that its changes keep their order.
     fn take_small_logs(&self, store: &Store) -> Vec<FlushRequest> {
-        let rule = self.rule.lock();
-        if !rule.is_disk_the_limit() || store.has_journal_apart() {
+        let plan = store.journal_queue().policy().plan_flush(self.scheduler.now());
+        if !plan.lets_small_logs_ahead() || store.has_journal_apart() {
             return Vec::new();
         }
 
@@ -269,65 +273,40 @@ impl FlushQueue {
         for request in waiting.iter() {
             *bytes_by_log.entry(request.log.id()).or_default() += request.bytes;
         }
-        let least_synced = rule.least_synced_bytes(bytes_by_log.values().copied());
-        let synced_bytes = bytes_by_log.values().filter(|bytes| **bytes >= least_synced).sum();
-        waiting.extract_if(.., |request| rule.goes_ahead(bytes_by_log[&request.log.id()], synced_bytes)).collect()
+        let Some(limit) = plan.small_log_limit(bytes_by_log.values().copied()) else { return Vec::new() };
+        waiting.extract_if(.., |request| (1..limit).contains(&bytes_by_log[&request.log.id()])).collect()
     }
 
-    /// Learns how long a flush took, and returns whether the next one should wait to grow.
-    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, time: FlushTime) -> bool {
-        let queue = store.journal_queue();
-        queue.record_flush(report.bytes as u64, time.disk);
-        let flush = FlushTiming {
+    /// Tells the policy how long a flush took, and returns the wait before the next one.
+    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, time: FlushTime) -> Option<GrowthWait> {
+        let flush = FlushObservation {
             bytes: report.bytes,
+            logs: report.logs,
             has_syncs: report.segments_synced > 0,
             time,
             silence: report.silence,
-            is_write_back_behind: store.is_write_back_behind(),
-            has_work_to_spare: queue.has_work_to_spare(),
+            waiting_bytes: report.waiting_bytes,
+            is_write_back_behind: store.disk_queue().policy().is_write_back_behind(),
         };
-
-        let mut rule = self.rule.lock();
-        let should_grow = rule.record(flush, queue.estimate());
-        if rule.is_disk_the_limit() {
-            queue.note_full_disk();
-        }
-        should_grow
+        store.journal_queue().policy().record_flush(flush, self.scheduler.now())
     }
 
-    pub(crate) fn is_disk_the_limit(&self) -> bool {
-        // The rule learns nothing while there are no flushes.
-        self.bytes() > 0 && self.rule.lock().is_disk_the_limit()
-    }
-
-    /// Has those logs of a flush synced for which that pays.
+    /// Has those logs of a flush synced for which the policy plans it.
     fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) {
         // Each of the two disks gets the bytes once anyway, and the journal answers sooner.
         if store.has_journal_apart() {
             return;
         }
 
-        let rule = self.rule.lock();
-        let least_bytes = rule.least_synced_bytes(logs.iter().map(|log| log.bytes));
-        let is_disk_the_limit = rule.is_disk_the_limit();
-        drop(rule);
-
-        // A sync also writes what earlier flushes have journalled, and all replicas wait for that.
-        let mut most_backlog = 2 * store.disk_queue().window_bytes();
-        if is_disk_the_limit {
-            // Otherwise the logs that stay in the journal would add as much as the others have got rid of.
-            let disk = store.disk_queue().estimate();
-            most_backlog = most_backlog.max(disk.bytes_in(disk.flush_time()));
-        }
-        let mut total_backlog = 0;
-        for log in logs.iter_mut().filter(|log| log.flush.route == Route::Journal && log.bytes >= least_bytes) {
-            let backlog = log.backlog();
-            if total_backlog + backlog <= most_backlog {
-                total_backlog += backlog;
-                log.flush.route = Route::Segments;
-            } else if backlog > most_backlog {
-                // Without its backlog, later flushes can sync it.
-                store.sync_soon(log.flush.log.clone());
+        let plan = store.journal_queue().policy().plan_flush(self.scheduler.now());
+        let undecided: Vec<_> = logs.iter_mut().filter(|log| log.flush.route == Route::Journal).collect();
+        let sizes: Vec<_> = undecided.iter().map(|log| log.bytes).collect();
+        let routes = plan.routes(&sizes, |position| undecided[position].flush.log.dirty_bytes());
+        for (log, route) in undecided.into_iter().zip(routes) {
+            match route {
+                LogPlan::Journal => {}
+                LogPlan::Sync => log.flush.route = Route::Segments,
+                LogPlan::JournalAndSyncSoon => store.sync_soon(log.flush.log.clone()),
             }
         }
     }
@@ -348,13 +327,6 @@ struct Waiting {
     ready: u64,
     /// A truncation waits for this flush.
     has_truncation: bool,
-}
-
-impl QueuedLog {
-    /// The dirty bytes of the log beyond those of this flush and as many again, which cost no more than a copy in the journal.
-    fn backlog(&self) -> u64 {
-        self.flush.log.dirty_bytes().saturating_sub(2 * self.bytes as u64)
-    }
 }
 
 /// Merges the requests of each log. Its changes keep their order, in which replay applies them.

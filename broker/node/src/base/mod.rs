@@ -7,7 +7,6 @@ pub(crate) mod deadlines;
 pub(crate) mod fetch_waiters;
 pub(crate) mod first_fetches;
 pub(crate) mod flush;
-pub(crate) mod flush_rule;
 pub(crate) mod ids;
 pub(crate) mod options;
 pub(crate) mod outbox;

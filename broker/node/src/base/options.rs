@@ -24,8 +24,6 @@ pub struct NodeOptions {
     /// The current boot and device. Records that another boot had only in the page cache are lost. `None` if unknown:
     /// then they count as lost, too.
     pub boot: Option<Boot>,
-    /// Fewer bytes of a log are always journalled; usually [`LEAST_SEGMENT_SYNC_BYTES`](crate::limits::LEAST_SEGMENT_SYNC_BYTES).
-    pub least_segment_sync_bytes: usize,
     /// The least window to another node; usually [`LEAST_PEER_WINDOW_BYTES`](crate::limits::LEAST_PEER_WINDOW_BYTES).
     pub least_peer_window_bytes: u64,
     /// Bytes of sealed segments to verify per second; 0 turns scrubbing off.

@@ -312,7 +312,6 @@ mod tests {
             node_id,
             nodes: (1..=3).map(|node_id| (node_id, format!("host{node_id}:9093"))).collect(),
             data_dir: "/data".into(),
-            least_segment_sync_bytes: 0,
             least_peer_window_bytes: 0,
             storage: Options::default(),
             boot: None,

@@ -6,12 +6,11 @@ use std::sync::atomic::Ordering;
 use highwater_protocol::ids::{EntryId, Monotonic};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, LogChanges, LogId};
-use highwater_storage::limits::OPERATION_BYTES;
 use highwater_storage::log::LogHandle;
 
 use crate::base::outbox::Outbox;
 use crate::error::Fatal;
-use crate::limits::{SCRUB_BYTES, SEGMENT_SYNC_BYTES, SNAPSHOTS_KEPT};
+use crate::limits::{SCRUB_BYTES, SNAPSHOTS_KEPT};
 use crate::node::Node;
 
 impl Node {
@@ -32,9 +31,7 @@ impl Node {
 
     /// Writes a piece of the segments from the page cache to the device, if enough waits. Returns whether it did.
     pub fn write_back(&self) -> bool {
-        // A disk at its limit has no operations to spare for short ranges.
-        let least_bytes = if self.is_disk_the_limit() { SEGMENT_SYNC_BYTES as u64 } else { OPERATION_BYTES };
-        self.store.write_back(self.unflushed_bytes() as u64, least_bytes)
+        self.store.write_back(self.unflushed_bytes() as u64)
     }
 
     /// Logs when the broker begins to reject records because the disk is nearly full, and when it accepts them again.

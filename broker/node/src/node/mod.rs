@@ -64,6 +64,7 @@ use highwater_core::txn::TxnMachine;
 use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 use highwater_storage::disk::Disk;
 use highwater_storage::journal::record::LogId;
+use highwater_storage::policy::{FlushTime, GrowthWait};
 use highwater_storage::store::{Options, Store};
 use parking_lot::Mutex;
 use uuid::Uuid;
@@ -71,7 +72,6 @@ use uuid::Uuid;
 use crate::base::clock::Clock;
 use crate::base::cold_reads::ColdEntries;
 use crate::base::flush::{FlushReport, FlushScope, FlushedReplicas};
-use crate::base::flush_rule::FlushTime;
 use crate::base::ids::is_log_name;
 use crate::base::options::NodeOptions;
 use crate::base::outbox::Outbox;
@@ -440,7 +440,8 @@ impl Node {
 
     /// Whether the recent flushes show that producers want more than the disk can do.
     pub fn is_disk_the_limit(&self) -> bool {
-        self.context.flush.is_disk_the_limit()
+        // The policy learns nothing while there are no flushes.
+        self.unflushed_bytes() > 0 && self.store.journal_queue().policy().is_disk_the_limit()
     }
 
     /// All bytes that were ever queued for a flush.
@@ -485,9 +486,9 @@ impl Node {
         self.context.flush.flush_and_step(FlushScope::SmallLogs, &self.store, outbox)
     }
 
-    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the next one
-    /// should wait to grow.
-    pub fn record_flush_time(&self, report: &FlushReport, time: FlushTime) -> bool {
+    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns the wait before the
+    /// next one.
+    pub fn record_flush_time(&self, report: &FlushReport, time: FlushTime) -> Option<GrowthWait> {
         self.context.flush.record_time(&self.store, report, time)
     }
 

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use highwater_core::config::topic::FlushMode;
 use highwater_core::machine::Machine;
 use highwater_storage::journal::record::{self, Change};
+use highwater_storage::limits::SEGMENT_SYNC_BYTES;
 use raft::eraftpb::HardState;
 
 use crate::base::flush::{FlushRequest, FlushTarget, FlushWaiter};
 use crate::base::outbox::{Outbox, Urgency};
-use crate::limits::{EARLY_CRC_BYTES, SEGMENT_SYNC_BYTES};
+use crate::limits::EARLY_CRC_BYTES;
 use crate::replica::{Inner, Replica};
 
 /// Changes of a replica for the flusher.

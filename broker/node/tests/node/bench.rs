@@ -167,7 +167,6 @@ pub(crate) fn options(disk: &SimDisk, floor_bytes: u64) -> NodeOptions {
             ..Options::default()
         },
         boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),
-        least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
         least_peer_window_bytes: highwater_node::limits::LEAST_PEER_WINDOW_BYTES,
         scrub_bytes_per_second: SCRUBBED,
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,

@@ -64,7 +64,7 @@ fn one_flush_serves_all_partitions_with_one_write_and_one_sync() {
     assert!(replies.iter_mut().all(|reply| appended(reply) == 0));
     let mut replies = [
         bench.send(topics[0], &Sent::new("small")),
-        bench.send(topics[1], &Sent::big("x", highwater_node::limits::SEGMENT_SYNC_BYTES)),
+        bench.send(topics[1], &Sent::big("x", highwater_storage::limits::SEGMENT_SYNC_BYTES)),
     ];
     let report = bench.node.flush(&mut bench.outbox).expect("flushes").expect("there was something to flush");
     assert_eq!((report.logs, report.segments_synced), (2, 1), "a large batch is synced in its segment");
@@ -326,7 +326,7 @@ fn under_a_flood_a_small_write_is_durable_before_the_large_ones_of_its_flush() {
     for _ in 0..3 {
         drop(bench.send(large, &Sent::big("a", 300_000)));
         let report = bench.node.flush(&mut bench.outbox).expect("flushes").expect("has entries");
-        let time = highwater_node::FlushTime { disk: Duration::from_millis(50), processor: Duration::ZERO };
+        let time = highwater_storage::policy::FlushTime { disk: Duration::from_millis(50), processor: Duration::ZERO };
         bench.node.record_flush_time(&report, time);
     }
 

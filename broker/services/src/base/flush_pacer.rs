@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use highwater_node::Urgency;
+use highwater_storage::policy::GrowthWait;
 use parking_lot::{Condvar, Mutex};
 
 /// How long entries that can wait are gathered while the node is busy.
@@ -12,18 +13,13 @@ const GATHER_TIME: Duration = Duration::from_millis(4);
 const BUSY_WRITES: usize = 100;
 const BUSY_WINDOW: Duration = Duration::from_millis(20);
 
-/// The next flush waits at most as long as the last one took, and no longer once nothing has arrived for this long.
-const GROWTH_SILENCE: Duration = Duration::from_millis(4);
-const GROWTH_STEP: Duration = Duration::from_micros(100);
-
-/// Waits after a flush until the producers that it has answered have sent their next requests. Otherwise they would split
-/// into two groups that take turns, and each flush would have half the size for nearly the same wait.
-pub fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes: impl Fn() -> usize) {
+/// Sleeps until the wait is over.
+pub fn let_flush_grow(wait: GrowthWait, queued_bytes: impl Fn() -> usize) {
     let started = Instant::now();
     let mut bytes = queued_bytes();
     let mut grown_at = started;
-    while bytes < expected_bytes && started.elapsed() < took && grown_at.elapsed() < GROWTH_SILENCE {
-        std::thread::sleep(GROWTH_STEP);
+    while !wait.is_over(bytes, started.elapsed(), grown_at.elapsed()) {
+        std::thread::sleep(GrowthWait::STEP);
         let before = std::mem::replace(&mut bytes, queued_bytes());
         if bytes > before {
             grown_at = Instant::now();

@@ -12,8 +12,6 @@ pub(crate) const SLOW_WRITE_MEMORY: Duration = Duration::from_millis(250);
 pub(crate) const GATHER_TIME: Duration = Duration::from_millis(2);
 /// With so many threads blocked in writes, all producers wait. The runtime has 512 threads for work that blocks.
 pub(crate) const BLOCKED_WRITERS: usize = 128;
-/// What all producers share from one flush to the next while the unsynced bytes are near their limit.
-pub(crate) const RESERVE_ROUND_BYTES: u64 = 32 << 10;
 /// Minimum buffer space for a read from a socket.
 pub const READ_BYTES: usize = 64 * 1024;
 /// Connections that get a larger buffer for their reads at the same time.

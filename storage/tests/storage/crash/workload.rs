@@ -585,7 +585,7 @@ impl Driver {
     }
 
     fn maintain(&mut self) -> Result<(), StorageError> {
-        self.store.write_back(0, 1);
+        self.store.write_back(0);
         for (log, error) in self.store.maintain()? {
             let name = self.owners.iter().find(|(_, owner)| owner.log.id() == log).map(|(name, _)| name.clone());
             self.settle::<()>(&name.expect("it is open"), Err(error))?;
@@ -621,7 +621,7 @@ impl Driver {
             return Ok(());
         }
         self.disk.lose_writeback_of(&format!("/{name}/"));
-        while self.store.write_back(0, 1) {}
+        while self.store.write_back(0) {}
         // The sync succeeds if the file was synced and closed before.
         if self.settle(name, handle.sync())?.is_none() {
             self.count("failed write-back");

@@ -578,7 +578,7 @@ impl World {
         self.hosts[host].is_flushing = false;
         self.occupy_disk(host);
 
-        let time = highwater_node::FlushTime { disk: took, ..Default::default() };
+        let time = highwater_storage::policy::FlushTime { disk: took, ..Default::default() };
         let mut flushed = FlushedReplicas::default();
         let has_failed = self.with(host, |node, _, effects| {
             node.flush_small_logs(effects)

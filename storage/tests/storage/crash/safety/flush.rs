@@ -100,7 +100,7 @@ pub(super) fn rule_23_failed_write_back_in_the_background_makes_no_checkpoint() 
     fill_to(&mut log, 80, 4);
     flush(&store, &mut log);
     disk.lose_writeback_of("/one/");
-    assert!(store.write_back(0, 1));
+    assert!(store.write_back(0));
 
     store.sync_soon(log.handle());
     let failed: Vec<_> = store.maintain().unwrap().into_iter().map(|(id, _)| id).collect();

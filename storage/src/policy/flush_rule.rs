@@ -5,8 +5,7 @@
 
 use std::time::Duration;
 
-use highwater_storage::disk_queue::DiskEstimate;
-
+use super::{DiskEstimate, FlushTime};
 use crate::limits::SEGMENT_SYNC_BYTES;
 
 /// The disk is the limit once the flushes that show it take this share of the time, and until they take half of that. Each return
@@ -19,29 +18,21 @@ const LARGE_FLUSH_FACTOR: usize = 16;
 /// Syncs pay if the logs have this many times the least bytes on average: 32 KiB.
 const AVERAGE_FACTOR: usize = 4;
 
-/// What a flush has spent its time on.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct FlushTime {
-    /// It waited for the disk.
-    pub disk: Duration,
-    /// It ran, or waited for a processor.
-    pub processor: Duration,
-}
-
 /// What a flush says about the disk.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct FlushTiming {
-    pub(crate) bytes: usize,
-    pub(crate) has_syncs: bool,
-    pub(crate) time: FlushTime,
+pub(super) struct FlushTiming {
+    pub(super) bytes: usize,
+    pub(super) has_syncs: bool,
+    pub(super) time: FlushTime,
     /// For how long next to nothing had been appended at its end.
-    pub(crate) silence: Duration,
-    pub(crate) is_write_back_behind: bool,
+    pub(super) silence: Duration,
+    pub(super) is_write_back_behind: bool,
     /// Unthrottled reads ran during the flush.
-    pub(crate) has_work_to_spare: bool,
+    pub(super) has_work_to_spare: bool,
 }
 
-pub(crate) struct FlushRule {
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FlushRule {
     /// Fewer bytes of a log are always journalled. The other sizes are multiples, so that the simulator can shrink them all.
     least_bytes: usize,
     /// The share of the recent time of flushes that has shown a full disk.
@@ -50,12 +41,12 @@ pub(crate) struct FlushRule {
 }
 
 impl FlushRule {
-    pub(crate) fn new(least_bytes: usize) -> Self {
+    pub(super) fn new(least_bytes: usize) -> Self {
         Self { least_bytes, full_share: 0.0, is_disk_the_limit: false }
     }
 
     /// Returns whether the next flush should wait to grow.
-    pub(crate) fn record(&mut self, flush: FlushTiming, disk: DiskEstimate) -> bool {
+    pub(super) fn record(&mut self, flush: FlushTiming, disk: DiskEstimate) -> bool {
         // Writing once saves the time of the bytes. It costs further delays, and processor time.
         let delays = if flush.has_syncs { 1 + SYNC_DELAYS } else { 1 };
         let time_of_bytes = flush.time.disk.saturating_sub(delays * disk.delay);
@@ -79,7 +70,7 @@ impl FlushRule {
     }
 
     /// Returns from how many new bytes on a log is synced, given those of each log of the flush.
-    pub(crate) fn least_synced_bytes(&self, logs: impl Iterator<Item = usize>) -> usize {
+    pub(super) fn least_synced_bytes(&self, logs: impl Iterator<Item = usize>) -> usize {
         let mut count = 0;
         let mut total = 0;
         for bytes in logs.filter(|bytes| *bytes >= self.least_bytes) {
@@ -94,13 +85,12 @@ impl FlushRule {
         }
     }
 
-    /// Whether a log is flushed before so many bytes of others are synced.
-    pub(crate) fn goes_ahead(&self, log_bytes: usize, synced_bytes: usize) -> bool {
-        let is_small = (1..self.least_bytes).contains(&log_bytes);
-        is_small && synced_bytes >= LARGE_FLUSH_FACTOR * self.least_bytes
+    /// Returns the size below which a log is flushed before so many bytes of others are synced.
+    pub(super) fn small_log_limit(&self, synced_bytes: usize) -> Option<usize> {
+        (synced_bytes >= LARGE_FLUSH_FACTOR * self.least_bytes).then_some(self.least_bytes)
     }
 
-    pub(crate) fn is_disk_the_limit(&self) -> bool {
+    pub(super) fn is_disk_the_limit(&self) -> bool {
         self.is_disk_the_limit
     }
 }

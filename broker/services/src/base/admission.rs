@@ -1,23 +1,16 @@
 //! Lets producers wait while the disk is behind. No other request waits here.
 //!
-//! A *round* lasts from one flush to the next. Once the next flush is full, a producer may only use its *share*: the size of a flush,
-//! divided among the producers of the last round. So a producer of few records passes those that fill the disk. One that waits
-//! saves up its shares, so a large request gets its turn too.
-
-mod flush_limit;
-mod share;
+//! The [disk policy](highwater_storage::policy) plans the size of each round and the shares of the producers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use highwater_node::{FlushReport, Node};
+use highwater_node::Node;
+pub use highwater_storage::policy::Share;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use self::flush_limit::FlushLimit;
-pub use self::share::Share;
-use super::limits::RESERVE_ROUND_BYTES;
 use super::notifiers::Notifiers;
 use super::workers::Workers;
 
@@ -26,15 +19,12 @@ pub struct Admission {
     node: Arc<Node>,
     notifiers: Arc<Notifiers>,
     pub workers: Arc<Workers>,
-    limit: Mutex<FlushLimit>,
     round: AtomicU64,
     /// The node's count of appended bytes at which the next flush is full.
     full_at: AtomicU64,
     share_bytes: AtomicU64,
     /// The producers that have come in this round.
     producers: AtomicU64,
-    /// Among how many the last flush was divided.
-    sharers: AtomicU64,
     has_changed: Notify,
     waiting: AtomicUsize,
     waited: Mutex<Duration>,
@@ -52,12 +42,10 @@ impl Admission {
             node,
             notifiers,
             workers,
-            limit: Mutex::new(FlushLimit::new()),
             round: AtomicU64::new(0),
             full_at: AtomicU64::new(0),
             share_bytes: AtomicU64::new(0),
             producers: AtomicU64::new(0),
-            sharers: AtomicU64::new(1),
             has_changed: Notify::new(),
             waiting: AtomicUsize::new(0),
             waited: Mutex::default(),
@@ -106,17 +94,15 @@ impl Admission {
 
     /// Lets producers fill the next flush. Call it when a flush begins.
     pub fn begin_round(&self) {
-        let limit = self.limit.lock();
-        let shared = if self.node.store().nears_unsynced_limit() { RESERVE_ROUND_BYTES } else { limit.bytes };
-        // The number falls slowly, because a round may end before most producers have come.
-        let remembered = (self.sharers.load(Ordering::Relaxed) * 3 / 4).max(1);
-        let sharers = self.producers.swap(0, Ordering::Relaxed).max(remembered);
-        self.sharers.store(sharers, Ordering::Relaxed);
-
-        self.share_bytes.store(shared.div_ceil(sharers), Ordering::Relaxed);
-        self.full_at.store(self.node.appended_bytes() + limit.bytes, Ordering::Relaxed);
+        let store = self.node.store();
+        // The lock also keeps two callers from mixing their rounds.
+        let mut policy = store.journal_queue().policy();
+        let round = policy.plan_round(self.producers.swap(0, Ordering::Relaxed), store.nears_unsynced_limit());
+        self.share_bytes.store(round.share_bytes, Ordering::Relaxed);
+        self.full_at.store(self.node.appended_bytes() + round.flush_bytes, Ordering::Relaxed);
         self.round.fetch_add(1, Ordering::Release);
-        drop(limit);
+        drop(policy);
+
         self.has_changed.notify_waiters();
     }
 
@@ -132,15 +118,9 @@ impl Admission {
         }
     }
 
-    pub fn record_flush(&self, report: &FlushReport, took: Duration) {
-        let disk = self.node.store().journal_queue().estimate();
-        self.limit.lock().record(report.bytes as u64, report.logs, took, disk);
-        self.wake();
-    }
-
     /// The bytes that may wait for the next flush.
     pub fn limit_bytes(&self) -> u64 {
-        self.limit.lock().bytes
+        self.node.store().journal_queue().policy().flush_limit_bytes()
     }
 
     /// The number of producers that wait.

@@ -52,7 +52,7 @@ impl DiskEstimate {
     }
 
     /// What a read from the device fetches at least. A shorter one would mostly wait, and the next bytes are usually wanted too.
-    pub(super) fn least_read_bytes(self) -> u64 {
+    pub fn least_read_bytes(self) -> u64 {
         self.bytes_in(2 * self.delay).clamp(LEAST_COLD_READ_BYTES as u64, WIDEST_COLD_READ_BYTES)
     }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use highwater_node::limits::UNFLUSHED_BYTES;
-use highwater_storage::disk_queue::DiskEstimate;
+use super::DiskEstimate;
+use crate::limits::UNFLUSHED_BYTES;
 
 /// A flush of many logs may take longer, so that each has enough bytes for a sync, which writes them only once.
 const TIME_PER_LOG: Duration = Duration::from_micros(750);
@@ -13,6 +13,7 @@ const FIRST_BYTES: u64 = 1 << 20;
 /// Two such flushes leave room for small producers, below the limit at which all wait.
 const MOST_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 
+#[derive(Debug)]
 pub(super) struct FlushLimit {
     pub(super) bytes: u64,
 }

@@ -1,6 +1,7 @@
 //! What one producer may still append while the next flush is full.
 
-#[derive(Default)]
+/// A token bucket that each round refills. A producer that waits saves up its shares, so a large request gets its turn too.
+#[derive(Debug, Default)]
 pub struct Share {
     round: u64,
     bytes: u64,
@@ -10,7 +11,7 @@ pub struct Share {
 
 impl Share {
     /// Adds the bytes of a round. Returns `false` if it has got them already.
-    pub(super) fn renew(&mut self, round: u64, bytes: u64) -> bool {
+    pub fn renew(&mut self, round: u64, bytes: u64) -> bool {
         if self.round == round {
             return false;
         }
@@ -19,14 +20,17 @@ impl Share {
         true
     }
 
-    pub(super) fn covers(&self, bytes: usize) -> bool {
+    /// Whether the producer may append this many bytes.
+    pub fn covers(&self, bytes: usize) -> bool {
         self.bytes >= bytes as u64
     }
 
-    pub(super) fn save_for(&mut self, bytes: usize) {
+    /// Notes that a request of this size has to wait.
+    pub fn save_for(&mut self, bytes: usize) {
         self.saves_for = bytes as u64;
     }
 
+    /// Subtracts the bytes that the producer has appended.
     pub fn spend(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes as u64);
         self.saves_for = 0;

@@ -1,0 +1,157 @@
+//! How much background work may run. It goes to the device in small pieces, so that a flush waits for a piece or two.
+
+use std::time::Duration;
+
+use super::{DiskPolicy, DiskWork};
+use crate::limits::LARGEST_WINDOW_BYTES;
+
+/// This many pieces share the window. They may run whatever their size, so that one file that hangs does not stop all work.
+pub(crate) const PIECES: u64 = 2;
+
+#[derive(Debug, Default)]
+pub(super) struct Background {
+    running_pieces: u64,
+    running_bytes: u64,
+    /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
+    begun_during_flush: Option<u64>,
+    last_flush_ended: Duration,
+    /// Write-back needs more of the disk than its turns give it.
+    pub(super) is_write_back_lagging: bool,
+    /// Bytes become dirty faster than write-back gets them to the device.
+    pub(super) is_write_back_behind: bool,
+    /// Until when the flushes count as needing all of the disk.
+    pub(super) flushes_fill_until: Duration,
+    /// When the next piece of throttled work may start.
+    next_yielding_turn: Duration,
+    /// Until when low-priority work counts as running unthrottled.
+    pub(super) has_spare_until: Duration,
+}
+
+impl DiskPolicy {
+    /// Returns how many bytes may be at the device at a time. While nothing flushes, this only limits the wait of the first flush.
+    pub fn window_bytes(&self, now: Duration) -> u64 {
+        let estimate = self.estimate();
+        let is_flushing = self.background.begun_during_flush.is_some();
+        let has_flushes = is_flushing || now < self.background.last_flush_ended + estimate.memory();
+        self.window_of(if has_flushes { estimate.window_time() } else { estimate.rate_time() })
+    }
+
+    /// Returns the size that the next piece should have.
+    pub fn piece_bytes(&self, now: Duration) -> u64 {
+        self.window_bytes(now) / PIECES
+    }
+
+    /// Returns how long a piece has to pause before it joins its line. Only low-priority work pauses, and only for producers.
+    pub fn plan_pause(&mut self, work: DiskWork, bytes: u64, now: Duration) -> Duration {
+        // A disk whose clock stands still takes no time.
+        if !work.can_wait() || now.is_zero() {
+            return Duration::ZERO;
+        }
+        let estimate = self.estimate();
+        if !self.background.is_write_back_lagging && self.background.flushes_fill_until <= now {
+            self.background.has_spare_until = now + estimate.rate_time();
+            return Duration::ZERO;
+        }
+
+        // That is a fifth of the rate, or a window for each flush.
+        let turn = self.background.next_yielding_turn.max(now);
+        let part_of_window = bytes as f64 / self.window_of(estimate.window_time()) as f64;
+        self.background.next_yielding_turn = turn + estimate.flush_time().mul_f64(part_of_window);
+        turn - now
+    }
+
+    /// Whether a piece of this size may go to the device now.
+    pub fn has_room_for(&self, bytes: u64, now: Duration) -> bool {
+        let window_bytes = self.window_bytes(now);
+        let background = &self.background;
+        if background.begun_during_flush.is_some_and(|begun| begun >= window_bytes) {
+            return false;
+        }
+        background.running_pieces < PIECES || background.running_bytes + bytes <= window_bytes
+    }
+
+    /// Returns how long the next piece waits for a running flush. That may hang, or wait for a lock that the waiter holds.
+    pub fn patience(&self) -> Duration {
+        2 * self.estimate().flush_time()
+    }
+
+    /// Lets another window begin during the running flush, because the next piece has waited for [`Self::patience`].
+    pub fn record_lost_patience(&mut self) {
+        self.background.begun_during_flush = self.background.begun_during_flush.and(Some(0));
+    }
+
+    /// Notes that a piece goes to the device.
+    pub fn begin_piece(&mut self, bytes: u64) {
+        self.background.running_pieces += 1;
+        self.background.running_bytes += bytes;
+        self.background.begun_during_flush = self.background.begun_during_flush.map(|begun| begun + bytes);
+    }
+
+    /// Notes that the device has done a piece.
+    pub fn end_piece(&mut self, bytes: u64, took: Duration, now: Duration) {
+        self.background.running_pieces -= 1;
+        self.background.running_bytes -= bytes;
+        self.record_work(bytes, took, now);
+    }
+
+    /// Whether any piece is at the device.
+    pub fn is_busy(&self) -> bool {
+        self.background.running_pieces > 0
+    }
+
+    /// Lets only one window of work begin until [`Self::end_flush`]. A flush that syncs segments needs the device many times, and
+    /// would wait behind a window each time.
+    pub fn begin_flush(&mut self) {
+        self.background.begun_during_flush = Some(self.background.running_bytes);
+    }
+
+    /// Lets no more work begin during the running flush.
+    pub fn hold_back_work(&mut self) {
+        self.background.begun_during_flush = self.background.begun_during_flush.and(Some(LARGEST_WINDOW_BYTES));
+    }
+
+    /// Lets background work continue.
+    pub fn end_flush(&mut self, now: Duration) {
+        self.background.begun_during_flush = None;
+        self.background.last_flush_ended = now;
+    }
+
+    /// Returns the bytes that the disk does in this time, within the limits of a window.
+    pub(super) fn window_of(&self, time: Duration) -> u64 {
+        self.estimate().bytes_in(time).clamp(self.sizes.window_bytes, LARGEST_WINDOW_BYTES)
+    }
+
+    pub(super) fn record_work(&mut self, bytes: u64, took: Duration, now: Duration) {
+        // A disk whose clock stands still has no rate.
+        if now.is_zero() {
+            return;
+        }
+        self.meter.record_work(bytes, took, now);
+        // The bytes of a running flush are not counted yet.
+        if self.background.begun_during_flush.is_none() {
+            self.meter.end_measurement(now);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::policy::LeastSizes;
+
+    #[test]
+    fn reads_are_throttled_only_while_producers_need_the_disk() {
+        let mut policy = DiskPolicy::new(LeastSizes::default());
+        let piece_bytes = policy.piece_bytes(Duration::ZERO);
+        let pauses = |policy: &mut DiskPolicy, bytes, seconds| {
+            [(); 3].map(|()| policy.plan_pause(DiskWork::Read, bytes, Duration::from_secs(seconds)).as_millis())
+        };
+        policy.background.flushes_fill_until = Duration::from_secs(2);
+        assert_eq!(pauses(&mut policy, piece_bytes, 1), [0, 25, 50]);
+        policy.record_write_back_backlog(u64::MAX);
+        assert_eq!(pauses(&mut policy, piece_bytes / 4, 2), [0, 6, 12]);
+
+        policy.record_write_back_backlog(0);
+        assert_eq!(pauses(&mut policy, piece_bytes, 2), [0; 3]);
+    }
+}

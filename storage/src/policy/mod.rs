@@ -1,0 +1,75 @@
+//! The disk policy: how flushes, producers and background work share one disk.
+//!
+//! [`DiskPolicy`] takes observations (`record_…`, `begin_…`, `end_…`) and returns plans (`plan_…`). It has no lock, reads no
+//! clock and does no I/O, so a node's threads and the simulator run the same rules. docs/internals/disk.md describes them.
+//!
+//! Invariant: the policy only decides about speed. Records are durable whichever plan a caller follows.
+
+mod admission;
+mod background;
+mod estimate;
+mod flush;
+mod flush_limit;
+mod flush_rule;
+mod share;
+mod work;
+mod write_back;
+
+pub use self::admission::Round;
+use self::background::Background;
+pub(crate) use self::background::PIECES;
+pub use self::estimate::DiskEstimate;
+use self::estimate::DiskMeter;
+pub use self::flush::{FlushObservation, FlushPlan, FlushTime, GrowthWait, LogPlan};
+use self::flush_limit::FlushLimit;
+use self::flush_rule::FlushRule;
+pub use self::share::Share;
+pub use self::work::{DiskWork, WorkLines};
+pub use self::write_back::WriteBackPlan;
+use crate::limits::{LEAST_SEGMENT_SYNC_BYTES, LEAST_WINDOW_BYTES};
+
+/// The state of the policy for one disk.
+#[derive(Debug)]
+pub struct DiskPolicy {
+    sizes: LeastSizes,
+    meter: DiskMeter,
+    rule: FlushRule,
+    flush_limit: FlushLimit,
+    /// Among how many producers the last round was divided.
+    sharers: u64,
+    background: Background,
+}
+
+/// The lower limits of the policy. Simulations with small records lower them, so that they reach all rules.
+#[derive(Clone, Copy, Debug)]
+pub struct LeastSizes {
+    /// The least bytes of background work that may be at the device at a time.
+    pub window_bytes: u64,
+    /// A log with fewer bytes in a flush is always journalled.
+    pub segment_sync_bytes: usize,
+}
+
+impl DiskPolicy {
+    /// Returns the policy for a disk that has not been measured yet.
+    pub fn new(sizes: LeastSizes) -> Self {
+        Self {
+            sizes,
+            meter: DiskMeter::default(),
+            rule: FlushRule::new(sizes.segment_sync_bytes),
+            flush_limit: FlushLimit::new(),
+            sharers: 1,
+            background: Background::default(),
+        }
+    }
+
+    /// Returns the delay and the rate of the disk.
+    pub fn estimate(&self) -> DiskEstimate {
+        self.meter.estimate
+    }
+}
+
+impl Default for LeastSizes {
+    fn default() -> Self {
+        Self { window_bytes: LEAST_WINDOW_BYTES, segment_sync_bytes: LEAST_SEGMENT_SYNC_BYTES }
+    }
+}
