@@ -8,6 +8,7 @@ pub mod bucket;
 mod chance;
 pub mod client;
 pub mod committer;
+pub mod disk;
 pub mod history;
 pub mod host;
 #[cfg(feature = "planted")]

@@ -3,6 +3,7 @@
 
 mod answers;
 mod cuts;
+mod disk;
 mod durability;
 mod elections;
 mod in_sync;

@@ -1,0 +1,97 @@
+//! Producers, and their admission.
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use highwater_storage::policy::Share;
+
+use super::node::{Node, Request};
+use super::volume::time_of;
+
+/// The processor time of a request in its client and on its connection, without its batches.
+const REQUEST_COST: Duration = Duration::from_micros(40);
+/// The same for each batch, without its bytes.
+const BATCH_COST: Duration = Duration::from_micros(10);
+const BYTES_PER_PROCESSOR_SECOND: u64 = 1_500_000_000;
+/// From the end of a flush until a client has its response.
+const RESPONSE_TIME: Duration = Duration::from_micros(100);
+
+const SMALL_RECORD_BYTES: usize = 200;
+const SMALL_RECORD_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Producers that take the partitions in turn.
+#[derive(Clone, Copy, Debug)]
+pub struct Load {
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The number of connections.
+    pub producers: usize,
+    /// The most requests that each has without a response.
+    pub in_flight: usize,
+    /// The batches in a request, each for another partition.
+    pub batches: usize,
+    /// The size of a batch.
+    pub batch_bytes: usize,
+}
+
+/// Sends requests at its part of `rate`, in bytes per second. Without a rate, it sends as many as it can.
+pub(super) async fn produce(node: &Node<'_>, load: Load, client: usize, rate: &Cell<Option<u64>>) {
+    let mut partitions = (0..load.partitions).cycle().skip(client * load.partitions / load.producers);
+    let mut share = Share::default();
+    let mut due = node.now();
+    loop {
+        while node.state().open_requests[client] >= load.in_flight {
+            node.executor.wait(&node.answered[client]).await;
+            node.executor.sleep(RESPONSE_TIME).await;
+        }
+
+        let request =
+            Request { client, logs: partitions.by_ref().take(load.batches).collect(), batch_bytes: load.batch_bytes };
+        if let Some(rate) = rate.get() {
+            // A producer catches up for at most a second.
+            due = due.max(node.now().saturating_sub(Duration::from_secs(1)));
+            let interval = time_of((request.bytes() * load.producers) as u64, rate);
+            node.executor.sleep_until(due + interval * client as u32 / load.producers as u32).await;
+            due += interval;
+        }
+        send(node, request, &mut share).await;
+    }
+}
+
+/// A low-rate client with a partition of its own. It notes how long each of its records has taken.
+pub(super) async fn write_small_records(node: &Node<'_>, load: Load, latencies: &RefCell<Vec<Duration>>) {
+    let client = load.producers;
+    let mut share = Share::default();
+    loop {
+        node.executor.sleep(SMALL_RECORD_INTERVAL).await;
+        let began = node.now();
+        send(node, Request { client, logs: vec![load.partitions], batch_bytes: SMALL_RECORD_BYTES }, &mut share).await;
+        node.executor.wait(&node.answered[client]).await;
+        latencies.borrow_mut().push(node.now() - began);
+    }
+}
+
+async fn send(node: &Node<'_>, request: Request, share: &mut Share) {
+    while !is_admitted(node, share, request.bytes()) {
+        node.executor.wait(&node.admission_changed).await;
+    }
+    share.spend(request.bytes());
+
+    let time_of_bytes = time_of(request.bytes() as u64, BYTES_PER_PROCESSOR_SECOND);
+    node.compute(REQUEST_COST + BATCH_COST * request.logs.len() as u32 + time_of_bytes).await;
+    node.append(request);
+}
+
+/// Has the steps of `Admission::allows`.
+fn is_admitted(node: &Node<'_>, share: &mut Share, bytes: usize) -> bool {
+    let mut state = node.state();
+    if share.renew(state.round_number, state.round.share_bytes) {
+        state.round_producers += 1;
+    }
+
+    let must_wait = state.is_closed() || (!share.covers(bytes) && state.is_full());
+    if must_wait {
+        share.save_for(bytes);
+    }
+    !must_wait
+}
