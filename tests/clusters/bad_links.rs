@@ -1,6 +1,6 @@
 //! Links that are slow or half broken: clients are served, and health names the cause.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use highwater_client::{Acks, Client, Compression, Record};
 use highwater_protocol::message::ProduceRequest;
@@ -49,7 +49,12 @@ fn expect_records_at_risk(cluster: &Cluster, leader: usize, wire: &mut Wire, cut
     batch.push(&Default::default());
     let batch = batch.build().expect("builds");
     std::thread::scope(|scope| {
-        scope.spawn(|| while calls::produce(wire, "t", 0, 1, batch.clone()).expect("answers").error_code == 0 {});
+        scope.spawn(|| {
+            let deadline = Instant::now() + WITHIN;
+            while calls::produce(wire, "t", 0, 1, batch.clone()).expect("answers").error_code == 0 {
+                assert!(Instant::now() < deadline, "the leader still acknowledges records");
+            }
+        });
         cut();
     });
     let is_logged = || cluster.process(leader).log().iter().any(|line| line.contains("may be lost"));
@@ -62,10 +67,11 @@ fn expect_records_at_risk(cluster: &Cluster, leader: usize, wire: &mut Wire, cut
 fn a_replaced_leader_says_what_it_may_lose() {
     let (cluster, leader) = start();
     let mut wire = Wire::connect(cluster.kafka(leader)).expect("connects");
-    let from_leader =
-        format!("ip saddr {} tcp dport {}", cluster.network().address(leader), cluster.peer(leader).port());
     expect_records_at_risk(&cluster, leader, &mut wire, || {
-        (0..3).filter(|node| *node != leader).for_each(|node| cluster.network().drop_if(node, &from_leader));
+        for node in (0..3).filter(|node| *node != leader) {
+            let from = cluster.network().address(leader);
+            cluster.network().drop_if(node, &format!("ip saddr {from} tcp dport {}", cluster.peer(node).port()));
+        }
     });
 }
 
