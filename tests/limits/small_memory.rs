@@ -351,8 +351,10 @@ fn the_sockets_of_consumers_that_stop_reading_keep_to_their_budget() {
     for wire in &mut wires {
         wire.stream().peek(&mut [0]).expect("the response has begun");
     }
+    // Beside the budget, each socket has its base size, and the kernel lets one more packet pass a full buffer.
+    let most_bytes = LIMIT_BYTES / 4 + 200 * ((128 + 64) << 10);
     let queued = queued_bytes(&node);
-    assert!((1 << 20..LIMIT_BYTES / 3).contains(&queued), "{queued} bytes");
+    assert!((1 << 20..most_bytes).contains(&queued), "{queued} bytes");
     wires[199].receive::<FetchRequest>(6).expect("answers");
 }
 
