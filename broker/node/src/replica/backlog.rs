@@ -50,8 +50,8 @@ impl<M: Machine> Replica<M> {
 
     /// Answers a request whose records are appended, as `acks=1` asks for.
     pub(super) fn acknowledge(&self, inner: &mut Inner<M>, token: Token, reply: M::Reply, outbox: &mut dyn Outbox) {
-        let next_offset = inner.raw.store().log.next_offset();
-        if inner.raw.raft.prs().is_singleton() {
+        let next_offset = inner.raft.store().log.next_offset();
+        if inner.raft.is_only_voter() {
             self.set_acknowledged_end(next_offset);
             self.waiters().add_bytes(0, 0, outbox);
             return inner.replies.answer(token, reply, outbox);
@@ -92,10 +92,9 @@ impl<M: Machine> Replica<M> {
 
 impl<M: Machine> Inner<M> {
     fn has_backlog(&self) -> bool {
-        let voters = self.raw.raft.prs().conf().voters();
         let mut with_all = 1;
         let mut others = 0;
-        for &follower in self.pipelines.by_follower.keys().filter(|follower| voters.contains(**follower)) {
+        for &follower in self.pipelines.by_follower.keys().filter(|follower| self.raft.is_voter(**follower)) {
             if self.next_index(follower) > self.folded.index.0 {
                 with_all += 1;
             } else {

@@ -32,7 +32,7 @@ impl<M: Machine> Replica<M> {
         let first = Index(inner.next_index(follower));
         let end = inner.folded.index.next();
         let max_bytes = credit.bytes();
-        let read = FollowerRead { follower, first, term: inner.raw.raft.term, credit };
+        let read = FollowerRead { follower, first, term: inner.raft.term(), credit };
         if self.reader.has_entries_in_memory(first, max_bytes) {
             return self.send_read_entries(inner, read, self.reader.entries(first, end, max_bytes), outbox);
         }
@@ -60,7 +60,7 @@ impl<M: Machine> Replica<M> {
     ) {
         // Within its term a leader replaces no entries, and removes only those up to the base. Otherwise the read may have seen
         // other entries, or failed because they went away.
-        let mut is_same_term = read.term == inner.raw.raft.term;
+        let mut is_same_term = read.term == inner.raft.term();
         if planted!(OldReadSent) {
             is_same_term = true;
         }

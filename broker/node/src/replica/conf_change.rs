@@ -80,12 +80,12 @@ impl<M: Machine> Inner<M> {
     /// Whether a follower knows that the last membership change is committed. Until then it may take itself for a learner, and
     /// ignore a transfer of the leadership, which stops all writes for an election timeout.
     pub(crate) fn knows_members(&self, raft_id: u64) -> bool {
-        self.raw.raft.prs().get(raft_id).is_some_and(|progress| progress.committed_index >= self.membership_index.0)
+        self.raft.progress(raft_id).is_some_and(|progress| progress.committed_index >= self.membership_index.0)
     }
 
     /// Whether the leader knows that a replica has an entry.
     fn has_entry(&self, raft_id: u64, index: u64) -> bool {
-        self.raw.raft.prs().get(raft_id).is_some_and(|progress| progress.matched >= index)
+        self.raft.progress(raft_id).is_some_and(|progress| progress.matched >= index)
     }
 
     /// Whether a replica has the last membership change, and knows that it is committed. The leader has to know that durably.
@@ -93,7 +93,7 @@ impl<M: Machine> Inner<M> {
         if !self.has_entry(raft_id, self.membership_index.0) {
             return false;
         }
-        if raft_id == self.raw.raft.id {
+        if raft_id == self.raft.id() {
             self.unpersisted.is_durable(self.membership_ready)
         } else {
             self.knows_members(raft_id)
@@ -110,13 +110,13 @@ impl<M: Machine> Replica<M> {
         wanted: &WantedMembers,
         outbox: &mut dyn Outbox,
     ) -> bool {
-        if !inner.takes_input() || inner.why_not_deciding().is_some() || inner.raw.raft.has_pending_conf() {
+        if !inner.takes_input() || inner.why_not_deciding().is_some() || inner.raft.has_pending_conf() {
             return false;
         }
-        let raft = &inner.raw.raft;
-        let now = Membership::from(&raft.prs().conf().to_conf_state());
+        let raft = &inner.raft;
+        let now = Membership::from(&raft.conf_state());
 
-        let wanted_change = match next_step(&now, wanted, raft.id, &|id| self.is_nearly_caught_up(inner, id)) {
+        let wanted_change = match next_step(&now, wanted, raft.id(), &|id| self.is_nearly_caught_up(inner, id)) {
             Step::Wait => {
                 // Raft notices which replicas respond only while its clock runs.
                 inner.wake();
@@ -132,7 +132,7 @@ impl<M: Machine> Replica<M> {
                 if let Some(next) = next
                     && inner.knows_members(next)
                 {
-                    inner.raw.transfer_leader(next);
+                    inner.raft.transfer_leader(next);
                 }
                 return false;
             }
@@ -150,7 +150,7 @@ impl<M: Machine> Replica<M> {
         };
         tracing::debug!(replica = %self.key(), ?wanted, change = ?wanted_change, "changing the members of the Raft group");
         inner.wake();
-        if let Err(error) = inner.raw.propose_conf_change(Vec::new(), wanted_change) {
+        if let Err(error) = inner.raft.propose_conf_change(wanted_change) {
             // Raft takes no proposals while it transfers the leadership. This or the next leader tries again.
             tracing::debug!(replica = %self.key(), %error, "Raft dropped a membership change");
         }
@@ -160,7 +160,7 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a replica responds, lacks only the newest entries, and is not held back by the throttle.
     fn is_nearly_caught_up(&self, inner: &Inner<M>, id: u64) -> bool {
-        let last = inner.raw.raft.raft_log.last_index();
+        let last = inner.raft.last_index();
         self.responds(inner, id)
             && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
             && !self.is_held_back(inner, id)
@@ -172,16 +172,16 @@ impl<M: Machine> Replica<M> {
         voters.iter().copied().filter(|id| self.responds(inner, *id)).max_by_key(|id| {
             let has_room = !self.context().heartbeats.is_full(node_of(*id));
             let has_caught_up = !self.context().peers.is_catching_up(node_of(*id));
-            let matched = inner.raw.raft.prs().get(*id).map(|progress| progress.matched);
+            let matched = inner.raft.progress(*id).map(|progress| progress.matched);
             (has_room, has_caught_up, matched)
         })
     }
 
     /// Whether a replica is this one, or has answered lately and its node is alive.
     fn responds(&self, inner: &Inner<M>, raft_id: u64) -> bool {
-        let raft = &inner.raw.raft;
-        let is_active = raft.prs().get(raft_id).is_some_and(|progress| progress.recent_active);
-        raft_id == raft.id || (is_active && self.context().heartbeats.is_alive(node_of(raft_id)))
+        let raft = &inner.raft;
+        let is_active = raft.progress(raft_id).is_some_and(|progress| progress.recent_active);
+        raft_id == raft.id() || (is_active && self.context().heartbeats.is_alive(node_of(raft_id)))
     }
 }
 

@@ -71,7 +71,7 @@ impl<M: Machine> Inner<M> {
         if message.get_msg_type() != MessageType::MsgAppend {
             return;
         }
-        let follower = self.raw.raft.prs().get(message.to);
+        let follower = self.raft.progress(message.to);
         if follower.is_some_and(|follower| follower.state == ProgressState::Probe) {
             message.context = self.fingerprint(Index(message.index)).unwrap_or_default();
         }
@@ -79,8 +79,8 @@ impl<M: Machine> Inner<M> {
 
     /// Whether an append of the current leader contradicts this log.
     pub(crate) fn conflicts_with(&self, message: &Message) -> bool {
-        let raft = &self.raw.raft;
-        if message.get_msg_type() != MessageType::MsgAppend || message.term < raft.term {
+        let raft = &self.raft;
+        if message.get_msg_type() != MessageType::MsgAppend || message.term < raft.term() {
             return false;
         }
         let known = message.get_entries().iter().take_while(|entry| entry.index <= self.folded.index.0);
@@ -96,11 +96,11 @@ impl<M: Machine> Inner<M> {
 
         // Raft takes entries with the same index and term for equal. If the newest two are, so are those before them.
         let frames = known.filter(|entry| entry.get_entry_type() == EntryType::EntryNormal && !entry.data.is_empty());
-        let newest = frames.filter(|entry| raft.raft_log.match_term(entry.index, entry.term)).last();
+        let newest = frames.filter(|entry| raft.has_entry(entry.index, entry.term)).last();
         let (index, theirs) = match newest {
             Some(entry) => (entry.index, fingerprint(&entry.data)),
             None => {
-                if message.context.is_empty() || !raft.raft_log.match_term(message.index, message.log_term) {
+                if message.context.is_empty() || !raft.has_entry(message.index, message.log_term) {
                     return false;
                 }
                 (message.index, Some(message.context.clone()))
@@ -111,27 +111,21 @@ impl<M: Machine> Inner<M> {
 
     /// Whether this log holds a committed entry at `index` whose term is not `term`.
     fn has_committed_other_term(&self, index: u64, term: u64) -> bool {
-        let raft_log = &self.raw.raft.raft_log;
-        let base = self.raw.store().base().index.0;
-        let is_committed = base < index && index <= raft_log.committed;
-        is_committed && !raft_log.match_term(index, term)
+        let base = self.raft.store().base().index.0;
+        let is_committed = base < index && index <= self.raft.committed();
+        is_committed && !self.raft.has_entry(index, term)
     }
 
     /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at any, and the
     /// leader would never send the rest to be compared.
     pub(crate) fn confirm_only(&mut self, compared: u64) {
-        let base = self.raw.store().base().index.0;
-        if let Some(response) = self.raw.raft.msgs.last_mut()
-            && response.get_msg_type() == MessageType::MsgAppendResponse
-            && !response.reject
-        {
-            response.index = response.index.min(compared.max(base));
-        }
+        let base = self.raft.store().base().index.0;
+        self.raft.limit_confirmation(compared.max(base));
     }
 
     /// Returns the fingerprint of an entry, unless compaction may have changed it, or the read would wait for the disk.
     fn fingerprint(&self, index: Index) -> Option<Bytes> {
-        let store = self.raw.store();
+        let store = self.raft.store();
         let reader = store.log.reader();
         if index <= store.base().index || !reader.has_entries_in_memory(index, 0) {
             return None;

@@ -5,11 +5,11 @@
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Monotonic;
-use raft::{INVALID_ID, StateRole};
+use raft::StateRole;
 
 use crate::base::ids::node_of;
 use crate::cluster::delays::Delay;
-use crate::limits::{ELECTION_TICKS, RAFT_TICK_MS};
+use crate::limits::RAFT_TICK_MS;
 use crate::replica::{Inner, Replica};
 
 /// How long a replica has waited. It counts ticks, so a pause of the process adds nothing.
@@ -43,28 +43,29 @@ impl<M: Machine> Replica<M> {
 
     /// Sets the election clock for the tick that Raft is about to count.
     pub(super) fn adjust_election_clock(&self, inner: &mut Inner<M>, now: Monotonic) {
-        let raft = &mut inner.raw.raft;
+        let raft = &mut inner.raft;
 
-        let has_leader = raft.state == StateRole::Follower && raft.leader_id != INVALID_ID;
-        if has_leader {
+        let followed_leader = raft.leader().filter(|_| raft.role() == StateRole::Follower);
+        let has_leader = followed_leader.is_some();
+        if let Some(leader) = followed_leader {
             // The last entries of a lost node may arrive after the news of its loss, and start the clock again.
-            if !self.context().heartbeats.is_alive(node_of(raft.leader_id)) {
-                raft.election_elapsed = raft.election_elapsed.max(ELECTION_TICKS);
+            if !self.context().heartbeats.is_alive(node_of(leader)) {
+                raft.expire_lease();
             }
-            if raft.election_elapsed >= ELECTION_TICKS {
+            if raft.has_lease_expired() {
                 return;
             }
         }
 
         // A request or a vote leaves only after the flush, so the wait for its response has not begun.
-        if !has_leader && raft.state != StateRole::Leader && !inner.unpersisted.is_empty() {
-            raft.election_elapsed = raft.election_elapsed.saturating_sub(1);
+        if !has_leader && !raft.is_leader() && !inner.unpersisted.is_empty() {
+            raft.skip_election_tick();
             inner.waits.response_ms = 0;
             return;
         }
 
         // The first tick always counts, so 0 shows that Raft has started the clock again.
-        if raft.election_elapsed == 0 {
+        if raft.election_ticks() == 0 {
             inner.waits.response_ms = 0;
             return;
         }
@@ -75,28 +76,28 @@ impl<M: Machine> Replica<M> {
         let patience_ms = if has_leader { own_delay().patience_ms() } else { self.patience_ms(inner) };
         inner.waits.response_ms += RAFT_TICK_MS;
         if inner.waits.response_ms <= patience_ms {
-            inner.raw.raft.election_elapsed -= 1;
+            inner.raft.skip_election_tick();
         }
     }
 
     /// How long the responses that this replica waits for may take.
     fn patience_ms(&self, inner: &Inner<M>) -> u64 {
         let context = self.context();
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         let is_alive = |node_id| context.heartbeats.is_alive(node_id);
 
         // The partition takes no writes during a transfer, and an unfit successor is not worth that.
-        if let Some(successor) = raft.lead_transferee.map(node_of) {
+        if let Some(successor) = raft.successor().map(node_of) {
             let is_fit = is_alive(successor) && !context.reports.is_set_aside(successor);
             return if is_fit { context.delays.of(successor).patience_ms() } else { 0 };
         }
 
         // Before anyone has voted, one slow disk must not keep the others from campaigning.
-        let awaits_flushes = raft.state == StateRole::Leader || raft.term > raft.raft_log.last_term();
+        let awaits_flushes = raft.is_leader() || raft.term() > raft.last_term();
 
         // Any voter may be the one that the majority needs: a quicker one may be offline, or vote for another.
         let mut patience_ms = 0;
-        for node_id in raft.prs().conf().voters().ids().iter().map(node_of) {
+        for node_id in raft.voters().map(|(raft_id, _)| node_of(raft_id)) {
             let mut delay = context.delays.of(node_id);
             if !awaits_flushes {
                 delay.flush_wait_ms = 0;

@@ -38,7 +38,7 @@ impl<M: Machine> Replica<M> {
             "entries are only in the page cache, and the journal does not say so (safety rule 13)"
         );
 
-        let mut changes = inner.raw.mut_store().log.take_changes();
+        let mut changes = inner.raft.mut_store().log.take_changes();
         let bytes = changes.iter().map(appended_bytes).sum();
         self.report_growth(inner, bytes);
 

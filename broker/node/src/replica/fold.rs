@@ -34,12 +34,12 @@ impl<M: Machine> Inner<M> {
     fn log_entry(&mut self, entry: &RaftEntry) -> LogEntry {
         let term = LeaderEpoch(i32::try_from(entry.term).expect("a term fits into a leader epoch"));
         let id = EntryId { index: Index(entry.index), term };
-        let next_offset = self.raw.store().log.next_offset();
+        let next_offset = self.raft.store().log.next_offset();
         let frame = match entry.get_entry_type() {
             EntryType::EntryNormal if entry.data.is_empty() => internal_frame(FrameKind::Noop, id, next_offset, &[]),
             EntryType::EntryNormal => entry.data.clone(),
             EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
-                self.raw.mut_store().keep_membership(id.index, entry.data.clone());
+                self.raft.mut_store().keep_membership(id.index, entry.data.clone());
                 internal_frame(FrameKind::Membership, id, next_offset, &entry.data)
             }
         };
@@ -51,7 +51,7 @@ impl<M: Machine> Inner<M> {
         if run.is_empty() {
             return Ok(());
         }
-        self.raw.mut_store().log.append(run)?;
+        self.raft.mut_store().log.append(run)?;
         for entry in run.drain(..) {
             if entry.id.index > self.folded.index {
                 self.fold(&entry);
@@ -84,15 +84,15 @@ impl<M: Machine> Inner<M> {
             self.views.push_back(PendingView { index: entry.id.index, view, bytes: entry.frame.len() });
         }
         if is_roll {
-            let next_offset = self.raw.store().log.next_offset();
+            let next_offset = self.raft.store().log.next_offset();
             self.rolls.push_back(roll_snapshot(&self.machine, entry.id, next_offset));
         }
     }
 
     /// Rebuilds the machine and drops all state that came from the removed entries.
     pub(super) fn rebuild_after_truncation(&mut self) -> Result<(), NodeError> {
-        let last = self.raw.store().last();
-        self.raw.mut_store().drop_memberships_after(last.index);
+        let last = self.raft.store().last();
+        self.raft.mut_store().drop_memberships_after(last.index);
         self.rebuild_machine(last.index)?;
         self.folded = last;
         self.has_truncated = true;
@@ -122,7 +122,7 @@ impl<M: Machine> Inner<M> {
         if planted!(MachineOutlivesCut) {
             return Ok(());
         }
-        self.machine = rebuild::<M>(&self.raw.store().log, last)?.machine;
+        self.machine = rebuild::<M>(&self.raft.store().log, last)?.machine;
         Ok(())
     }
 }

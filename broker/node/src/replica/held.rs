@@ -69,7 +69,7 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// Whether a further batch may be held. One that fills the segment may not, because the next request has to see that.
     pub(crate) fn may_hold(&self, bytes: usize) -> bool {
-        let log = &self.raw.store().log;
+        let log = &self.raft.store().log;
         let held = self.held.bytes + bytes;
         held <= HELD_BYTES
             && log.active_segment_has_records()

@@ -10,7 +10,6 @@ use raft::StateRole;
 
 use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
-use crate::limits::ELECTION_TICKS;
 use crate::peer::frame::{Hibernate, PeerMessage};
 use crate::replica::{Inner, Replica};
 
@@ -20,38 +19,39 @@ impl<M: Machine> Replica<M> {
         if !inner.is_idle() || !inner.has_majority(&|node_id| self.context().heartbeats.is_alive(node_id)) {
             return;
         }
-        let raft = &mut inner.raw.raft;
+        let raft = &mut inner.raft;
         // After waking up, the followers have the full election timeout to respond.
-        raft.election_elapsed = 0;
-        let from = raft.id;
-        let term = raft.term;
-        let last = raft.raft_log.last_index();
-        for (to, _) in raft.prs().iter().filter(|(id, _)| **id != from) {
+        raft.restart_election_clock();
+        let from = raft.id();
+        let term = raft.term();
+        let last = raft.last_index();
+        for (to, _) in raft.replicas().filter(|(id, _)| *id != from) {
             let topic_id = self.key().topic_id.as_bytes().to_vec();
             let partition = self.key().partition;
-            let message = Hibernate { topic_id, partition, to: *to, from, term, last };
-            self.context().peers.send(node_of(*to), &PeerMessage::Hibernate(message), outbox);
+            let message = Hibernate { topic_id, partition, to, from, term, last };
+            self.context().peers.send(node_of(to), &PeerMessage::Hibernate(message), outbox);
         }
         inner.next_tick = None;
     }
 
     /// Takes the leader's commit index and stops the Raft clock, unless something has happened in between.
     pub(super) fn follow_into_hibernation(&self, inner: &mut Inner<M>, message: &Hibernate, outbox: &mut dyn Outbox) {
-        let raft = &inner.raw.raft;
-        let is_from_leader = raft.id == message.to && raft.leader_id == message.from && raft.term == message.term;
+        let raft = &inner.raft;
+        let is_from_leader =
+            raft.id() == message.to && raft.leader() == Some(message.from) && raft.term() == message.term;
         // A leader sends this only after this replica has compared and confirmed that entry (safety rule 22).
-        let has_same_log = raft.raft_log.last_index() == message.last && raft.raft_log.last_term() == message.term;
-        if !is_from_leader || !has_same_log || raft.state != StateRole::Follower || !inner.takes_input() {
+        let has_same_log = raft.last_index() == message.last && raft.last_term() == message.term;
+        if !is_from_leader || !has_same_log || raft.role() != StateRole::Follower || !inner.takes_input() {
             return;
         }
 
-        inner.raw.raft.raft_log.commit_to(message.last);
+        inner.raft.commit_to(message.last);
         self.handle_readys(inner, outbox);
         self.queue_commit_index(inner);
 
         // The message may arrive after the news of its sender's loss. That news comes only once, so the clock has to run on.
-        let mut is_leader_lost = inner.raw.raft.election_elapsed >= ELECTION_TICKS
-            || !self.context().heartbeats.is_alive(node_of(message.from));
+        let mut is_leader_lost =
+            inner.raft.has_lease_expired() || !self.context().heartbeats.is_alive(node_of(message.from));
         if planted!(HibernatesAfterLoss) {
             is_leader_lost = false;
         }
@@ -65,29 +65,28 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// Starts the Raft clock, unless this is the group's only replica.
     pub(crate) fn wake(&mut self) {
-        if self.next_tick.is_none() && self.raw.raft.prs().iter().nth(1).is_some() {
+        if self.next_tick.is_none() && self.raft.replicas().len() > 1 {
             self.next_tick = Some(Monotonic(0));
         }
     }
 
     /// Whether this replica leads, no request waits, and all replicas have everything that they need.
     pub(super) fn is_idle(&self) -> bool {
-        let raft = &self.raw.raft;
-        let last = raft.raft_log.last_index();
-        raft.state == StateRole::Leader
-            && raft.raft_log.committed == last
-            && raft.lead_transferee.is_none()
+        let raft = &self.raft;
+        let last = raft.last_index();
+        raft.is_leader()
+            && raft.committed() == last
+            && raft.successor().is_none()
             && self.read_indexes.is_idle()
             && self.unpersisted.is_empty()
-            && raft.prs().iter().all(|(id, progress)| {
-                progress.matched == last && (*id == raft.id || progress.committed_index >= self.urgent_commit(*id))
+            && raft.replicas().all(|(id, progress)| {
+                progress.matched == last && (id == raft.id() || progress.committed_index >= self.urgent_commit(id))
             })
     }
 
     /// Whether most voters are on this node or on nodes that are alive.
     pub(crate) fn has_majority(&self, is_alive: &dyn Fn(i32) -> bool) -> bool {
-        let voters = self.raw.raft.prs().conf().voters().ids();
-        let living = voters.iter().filter(|id| *id == self.raw.raft.id || is_alive(node_of(*id)));
-        living.count() * 2 > voters.iter().count()
+        let living = self.raft.voters().filter(|(id, _)| *id == self.raft.id() || is_alive(node_of(*id)));
+        living.count() * 2 > self.raft.voters().count()
     }
 }

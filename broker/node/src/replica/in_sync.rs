@@ -97,13 +97,12 @@ impl Followers {
 impl<M: Machine> Inner<M> {
     /// The number of voters that are in sync, including this leader.
     pub(super) fn in_sync_voters(&self) -> usize {
-        let raft = &self.raw.raft;
-        let voters = raft.prs().conf().voters();
+        let raft = &self.raft;
 
         let mut count = 0;
-        for (&raft_id, progress) in raft.prs().iter().filter(|(raft_id, _)| voters.contains(**raft_id)) {
+        for (raft_id, progress) in raft.voters() {
             // A follower that has just caught up is announced only at the next tick.
-            let has_everything = raft_id == raft.id || progress.matched >= raft.raft_log.committed;
+            let has_everything = raft_id == raft.id() || progress.matched >= raft.committed();
             count += usize::from(has_everything || self.followers.is_in_sync(node_of(raft_id)));
         }
         count
@@ -117,20 +116,20 @@ impl<M: Machine> Replica<M> {
             return;
         }
         let context = self.context();
-        let raft = &inner.raw.raft;
-        let committed = raft.raft_log.committed;
+        let raft = &inner.raft;
+        let committed = raft.committed();
         let followers = &mut inner.followers;
-        if followers.term != raft.term {
+        if followers.term != raft.term() {
             let announced = context.leaders.out_of_sync(self.key().partition_id());
-            *followers = Followers { term: raft.term, since: now, followers: BTreeMap::new(), reported: announced };
+            *followers = Followers { term: raft.term(), since: now, followers: BTreeMap::new(), reported: announced };
         }
         let mut behind = Vec::new();
-        for (raft_id, progress) in raft.prs().iter().filter(|(raft_id, _)| **raft_id != raft.id) {
-            let is_alive = context.heartbeats.is_alive(node_of(*raft_id));
-            let patience_ms = context.delays.of(node_of(*raft_id)).patience_ms();
-            let status = FollowerStatus { raft_id: *raft_id, matched: progress.matched, is_alive, patience_ms };
+        for (raft_id, progress) in raft.replicas().filter(|(raft_id, _)| *raft_id != raft.id()) {
+            let is_alive = context.heartbeats.is_alive(node_of(raft_id));
+            let patience_ms = context.delays.of(node_of(raft_id)).patience_ms();
+            let status = FollowerStatus { raft_id, matched: progress.matched, is_alive, patience_ms };
             if followers.is_behind(&status, committed, now, context.lag_ms) {
-                behind.push(node_of(*raft_id));
+                behind.push(node_of(raft_id));
             }
         }
         behind.sort_unstable();

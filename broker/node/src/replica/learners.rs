@@ -10,7 +10,7 @@ use crate::replica::{Inner, Replica};
 
 impl<M: Machine> Replica<M> {
     pub(super) fn is_new_replica(&self, inner: &Inner<M>, raft_id: u64) -> bool {
-        !self.is_controller && inner.raw.raft.prs().conf().learners().contains(&raft_id)
+        !self.is_controller && inner.raft.is_learner(raft_id)
     }
 
     /// Whether a replica has to stay a learner. A voter would get the rest of the log at full speed, and even a few entries can be large.

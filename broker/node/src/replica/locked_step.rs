@@ -40,7 +40,6 @@ use crate::peer::frame::Frame;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
-use crate::replica::propose::durable_on;
 use crate::replica::replies::LogProgress;
 use crate::replica::unpersisted_readies::UnpersistedReady;
 use crate::replica::{Inner, Replica};
@@ -88,7 +87,7 @@ impl<M: Machine> Replica<M> {
     ) -> Option<T> {
         let mut inner = self.lock();
         let done = self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
-            let has_leftovers = !replica.mailbox.is_empty() || inner.raw.has_ready();
+            let has_leftovers = !replica.mailbox.is_empty() || inner.raft.has_ready();
             if has_leftovers && (hold == Hold::Never || inner.held.is_empty()) {
                 replica.take_flush_results(inner, outbox);
                 // The action must see the current voters. After a start, committed membership changes are still to be
@@ -188,7 +187,7 @@ impl<M: Machine> Replica<M> {
     /// Continues with a stalled Ready, because the record of its truncation is durable.
     fn resume_stalled(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         let Some(StalledReady { ready, truncation }) = inner.stalled.take() else { return Ok(()) };
-        if !inner.raw.mut_store().log.truncate(&truncation)? {
+        if !inner.raft.mut_store().log.truncate(&truncation)? {
             // The plan is out of date, and nothing was removed.
             return self.handle_ready(inner, ready, outbox);
         }
@@ -203,7 +202,7 @@ impl<M: Machine> Replica<M> {
             return;
         }
         if let Some((number, messages)) = inner.unpersisted.take_durable() {
-            inner.raw.on_persist_ready(number);
+            inner.raft.on_persist_ready(number);
             self.send(inner, messages, outbox);
         }
     }
@@ -213,10 +212,10 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn handle_readys(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         while inner.takes_input() {
             self.start_read_index(inner);
-            if !inner.raw.has_ready() {
+            if !inner.raft.has_ready() {
                 break;
             }
-            let ready = inner.raw.ready();
+            let ready = inner.raft.ready();
             let done = self.handle_ready(inner, ready, outbox);
             self.handle_failure(inner, done, outbox);
         }
@@ -232,32 +231,32 @@ impl<M: Machine> Replica<M> {
         {
             // The context is unique across terms and restarts, so that a late confirmation of an earlier ReadIndex
             // cannot count for this one (safety rule 19).
-            let mut context = [inner.raw.raft.term, self.context().heartbeats.incarnation, number];
+            let mut context = [inner.raft.term(), self.context().heartbeats.incarnation, number];
             if planted!(ConfirmationNamedAgain) {
                 context = [0; 3];
             }
-            inner.raw.read_index(context.map(u64::to_be_bytes).concat());
+            inner.raft.read_index(context.map(u64::to_be_bytes).concat());
         }
     }
 
     /// Removes the entries that a Ready replaces, then processes it.
     fn handle_ready(&self, inner: &mut Inner<M>, ready: Ready, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         if let Some(first) = ready.entries().first().map(|entry| Index(entry.index))
-            && first <= inner.raw.store().last().index
+            && first <= inner.raft.store().last().index
         {
             // Views and snapshots of applied entries are in force, and cannot be taken back (safety rules 9 and 10).
-            let applied = inner.raw.raft.raft_log.applied;
+            let applied = inner.raft.applied();
             assert!(first.0 > applied, "a Ready replaces entry {}, but {applied} is applied", first.0);
-            debug_assert_ne!(inner.raw.raft.state, StateRole::Leader, "a leader replaces entries (safety rule 15)");
+            debug_assert_ne!(inner.raft.role(), StateRole::Leader, "a leader replaces entries (safety rule 15)");
 
             // A background sync can make the entries durable between plan and truncation. Then the plan is made again.
             loop {
-                let truncation = inner.raw.store().log.plan_truncation(first)?;
+                let truncation = inner.raft.store().log.plan_truncation(first)?;
                 if truncation.waits_for_record {
                     self.stall(inner, StalledReady { ready, truncation }, outbox);
                     return Ok(());
                 }
-                if inner.raw.mut_store().log.truncate(&truncation)? {
+                if inner.raft.mut_store().log.truncate(&truncation)? {
                     break;
                 }
             }
@@ -320,7 +319,7 @@ impl<M: Machine> Replica<M> {
         }
 
         let mut held = self.send_or_hold(inner, &mut ready, has_new_vote, outbox);
-        inner.raw.advance_append_async(ready);
+        inner.raft.advance_append_async(ready);
         // Before the members change, so that a replica which is removed still learns of that commit.
         let has_news = !appended.is_empty() || changes_members;
         if has_news && !has_new_vote && inner.may_replicate() {
@@ -371,7 +370,7 @@ impl<M: Machine> Replica<M> {
         if from_leader.iter().any(|message| message.get_msg_type() == MessageType::MsgTimeoutNow) {
             inner.acknowledged = None;
             // The successor has caught up, and the wait for its campaign begins.
-            inner.raw.raft.election_elapsed = 0;
+            inner.raft.restart_election_clock();
         }
         if !(held.is_empty() && from_leader.is_empty()) {
             inner.wake();
@@ -415,7 +414,7 @@ impl<M: Machine> Replica<M> {
         }
         let Some(last) = committed.last().map(|entry| Index(entry.index)) else { return };
         debug_assert!(
-            last.0 <= inner.raw.raft.raft_log.committed,
+            last.0 <= inner.raft.committed(),
             "an entry is applied before it is committed (safety rules 2 and 10)"
         );
 
@@ -427,16 +426,16 @@ impl<M: Machine> Replica<M> {
                 inner.membership_index = Index(entry.index);
                 let change = membership::decode_change(&entry.data).expect("Raft accepted this entry, so it decodes");
                 if planted!(JointSkipped) {
-                    membership::one_by_one(&change).for_each(|single| drop(inner.raw.apply_conf_change(&single)));
+                    membership::one_by_one(&change).for_each(|single| drop(inner.raft.apply_conf_change(&single)));
                     continue;
                 }
-                inner.raw.apply_conf_change(&change).expect("a committed membership change can be applied");
+                inner.raft.apply_conf_change(&change).expect("a committed membership change can be applied");
                 // The Raft clock stands while a group has one member, which after a start is that of the snapshot.
                 inner.wake();
             }
         }
 
-        inner.raw.advance_apply_to(last.0);
+        inner.raft.advance_apply_to(last.0);
         // A snapshot is saved only now. A start takes everything below it for committed (safety rule 10).
         self.queue_snapshots(inner, last, outbox);
     }
@@ -444,7 +443,7 @@ impl<M: Machine> Replica<M> {
     /// Queues the snapshots of all rolls up to `last` for saving.
     fn queue_snapshots(&self, inner: &mut Inner<M>, last: Index, outbox: &mut dyn Outbox) {
         while let Some(mut snapshot) = inner.rolls.pop_front_if(|snapshot| snapshot.id.index <= last) {
-            let members = inner.raw.raft.prs().conf().to_conf_state();
+            let members = inner.raft.conf_state();
             snapshot.membership = Membership::from(&members).to_bytes();
             let mut all = self.context().snapshots.lock();
             let waiting = all.entry(self.log_id()).or_default();
@@ -493,7 +492,7 @@ impl<M: Machine> Replica<M> {
             inner.release_replies(outbox);
             self.release_effects(inner, outbox);
         }
-        if inner.raw.raft.state != StateRole::Leader {
+        if !inner.raft.is_leader() {
             self.step_down(inner, outbox);
         }
     }
@@ -502,7 +501,7 @@ impl<M: Machine> Replica<M> {
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(term) = inner.elected_in.take() {
             self.log_records_at_risk(inner);
-            if term == inner.raw.raft.term {
+            if term == inner.raft.term() {
                 // Without a majority there is no new leader that would tell the others.
                 self.context().leaders.announce_resignation(self.key(), inner.epoch(), &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
@@ -563,15 +562,15 @@ impl<M: Machine> Inner<M> {
     /// A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead the same
     /// term again with other entries (safety rule 3). Any other replica only gives up its pipelines.
     fn may_replicate(&self) -> bool {
-        self.raw.raft.state != StateRole::Leader || !self.unpersisted.has_new_vote()
+        !self.raft.is_leader() || !self.unpersisted.has_new_vote()
     }
 
     /// Asserts the invariant of this module. It holds once the entries of a Ready are appended.
     fn assert_indexes_in_order(&self) {
-        let applied = self.raw.raft.raft_log.applied;
-        let committed = self.raw.raft.raft_log.committed;
+        let applied = self.raft.applied();
+        let committed = self.raft.committed();
         let folded = self.folded.index.0;
-        let last = self.raw.store().last().index.0;
+        let last = self.raft.store().last().index.0;
         assert!(
             applied <= committed && committed <= folded && folded == last,
             "indexes out of order: applied {applied}, committed {committed}, folded {folded}, last {last}"
@@ -621,13 +620,13 @@ impl<M: Machine> Inner<M> {
         );
 
         let epoch = self.epoch();
-        let raft = &self.raw.raft;
-        let log = &self.raw.store().log;
+        let raft = &self.raft;
+        let log = &self.raft.store().log;
         let reached = LogProgress {
             committed: self.committed(),
-            in_snapshot: self.raw.store().base().index,
+            in_snapshot: self.raft.store().base().index,
             confirmed: self.read_indexes.confirmed(),
-            durable_on: &|copies| durable_on(raft, copies),
+            durable_on: &|copies| Index(raft.durable_on(copies)),
             term_at: &|index| log.term_at(index),
         };
         self.replies.release(&reached, epoch, outbox);

@@ -56,6 +56,6 @@ impl<M: Machine> Inner<M> {
     }
 
     fn has_replica_on(&self, node_id: i32) -> bool {
-        self.raw.raft.prs().iter().any(|(raft_id, _)| node_of(*raft_id) == node_id)
+        self.raft.replicas().any(|(raft_id, _)| node_of(raft_id) == node_id)
     }
 }

@@ -32,6 +32,7 @@ pub(crate) mod partition;
 mod pipelines;
 pub(crate) mod propose;
 pub(crate) mod raft_logger;
+mod raft_node;
 pub(crate) mod raft_step;
 pub(crate) mod raft_storage;
 pub(crate) mod read_index;
@@ -65,7 +66,6 @@ use highwater_storage::log::{LogHandle, Snapshot};
 use highwater_storage::reader::LogReader;
 use parking_lot::{Mutex, RwLock};
 use raft::eraftpb::HardState;
-use raft::{RawNode, StateRole};
 
 use crate::base::clock::Clock;
 use crate::base::deadlines::DeadlineTarget;
@@ -85,6 +85,7 @@ use crate::replica::held::HeldBatches;
 use crate::replica::in_sync::Followers;
 use crate::replica::locked_step::{Ballot, StalledReady};
 use crate::replica::pipelines::Pipelines;
+use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::{Replies, Sender};
@@ -159,7 +160,7 @@ pub struct Replica<M: Machine> {
 
 /// The state that the lock protects.
 pub(crate) struct Inner<M: Machine> {
-    pub(crate) raw: RawNode<RaftStorage>,
+    raft: RaftNode,
     pub(crate) machine: M,
     /// What the machine's state counts in the node's memory.
     state_account: Option<StateAccount>,
@@ -233,28 +234,28 @@ pub(crate) struct PendingView<V> {
 impl<M: Machine> Replica<M> {
     pub(crate) fn new(
         key: ReplicaKey,
-        raw: RawNode<RaftStorage>,
+        raft: RaftNode,
         (machine, views): (M, Vec<(Index, M::View)>),
         page_cache: PageCache,
         config: Arc<TopicConfig>,
         cluster: Arc<Cluster>,
         context: &Arc<NodeContext>,
     ) -> Arc<Self> {
-        let folded = raw.store().last();
+        let folded = raft.store().last();
         debug_assert!(
-            term_number(folded) <= raw.raft.term,
+            term_number(folded) <= raft.term(),
             "a replica starts below the term of its last entry (safety rule 3)"
         );
 
         let is_controller = key.topic == crate::base::ids::CONTROLLER;
-        let ballot = Ballot { term: raw.raft.term, vote: raw.raft.vote };
-        let raft_id = raw.raft.id;
-        let log = raw.store().log.handle();
-        let reader = raw.store().log.reader();
+        let ballot = Ballot { term: raft.term(), vote: raft.vote() };
+        let raft_id = raft.id();
+        let log = raft.store().log.handle();
+        let reader = raft.store().log.reader();
         let views = views.into_iter().map(|(index, view)| PendingView { index, view, bytes: 0 }).collect();
         let manifest = RwLock::new(machine.manifest());
         let mut inner = Inner {
-            raw,
+            raft,
             machine,
             state_account: M::STATE_KIND.map(|kind| context.memory.open_account(kind)),
             replies: Replies::new(),
@@ -357,7 +358,7 @@ impl<M: Machine> Replica<M> {
 
     /// The known commit index.
     pub(crate) fn committed_index(self: &Arc<Self>) -> Index {
-        self.with_lock(|inner| Index(inner.raw.raft.raft_log.committed))
+        self.with_lock(|inner| Index(inner.raft.committed()))
     }
 
     /// The commit index, if the published view includes it. It may not while the replica is offline or waits for a
@@ -400,7 +401,7 @@ impl<M: Machine> Replica<M> {
     /// The state of this replica, for operators.
     pub fn state(self: &Arc<Self>) -> ReplicaState {
         self.with_lock(|inner| {
-            let segments = inner.raw.store().log.segments();
+            let segments = inner.raft.store().log.segments();
             ReplicaState {
                 log_bytes: segments.iter().map(|segment| segment.bytes).sum(),
                 segments: segments.len(),
@@ -457,9 +458,9 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
     ) -> Option<record::HardState> {
         let retired = self.locked_step(outbox, |replica, inner, outbox| {
-            let raft = &inner.raw.raft;
-            let has_entry = inner.raw.store().log.term_at(to.index) == Some(to.term);
-            let mut is_needed = raft.state != StateRole::Leader && to.index.0 > raft.raft_log.committed && !has_entry;
+            let raft = &inner.raft;
+            let has_entry = inner.raft.store().log.term_at(to.index) == Some(to.term);
+            let mut is_needed = !raft.is_leader() && to.index.0 > raft.committed() && !has_entry;
             if planted!(FilesTakenAnyway) {
                 is_needed = true;
             }
@@ -485,7 +486,7 @@ impl<M: Machine> Replica<M> {
 
     /// Runs `act` on the log under the lock, for background work.
     pub(crate) fn with_log<T>(self: &Arc<Self>, act: impl FnOnce(&mut RaftStorage) -> T) -> T {
-        self.with_lock(|inner| act(inner.raw.mut_store()))
+        self.with_lock(|inner| act(inner.raft.mut_store()))
     }
 
     /// Deletes the segments below a committed log start or row, except those that another replica still lacks.
@@ -493,7 +494,7 @@ impl<M: Machine> Replica<M> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_lock(|inner| {
             let held_by_all = inner.held_by_all(&self.context.heartbeats);
-            inner.raw.mut_store().trim(below, held_by_all)
+            inner.raft.mut_store().trim(below, held_by_all)
         })
     }
 
@@ -510,7 +511,7 @@ impl<M: Machine> Replica<M> {
 
 impl<M: Machine> Inner<M> {
     pub(crate) fn epoch(&self) -> LeaderEpoch {
-        LeaderEpoch(i32::try_from(self.raw.raft.term).unwrap_or(i32::MAX))
+        LeaderEpoch(i32::try_from(self.raft.term()).unwrap_or(i32::MAX))
     }
 }
 

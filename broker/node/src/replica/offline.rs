@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 
 use highwater_core::machine::Machine;
 use highwater_storage::error::StorageError;
-use raft::StateRole;
 
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
@@ -63,7 +62,7 @@ impl<M: Machine> Replica<M> {
         inner.read_indexes.fail_all(&rejection, outbox);
 
         // The followers of a hibernating partition would not notice that their leader is gone (safety rule 16).
-        let mut must_resign = inner.raw.raft.state == StateRole::Leader;
+        let mut must_resign = inner.raft.is_leader();
         if planted!(ResignedInSilence) {
             must_resign = false;
         }

@@ -14,8 +14,8 @@ use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::journal::record::HardState;
 use highwater_storage::log::{Log, Snapshot};
 use highwater_storage::store::OpenedLog;
+use raft::Config;
 use raft::eraftpb::ConfState;
-use raft::{Config, RawNode};
 
 use crate::base::flush::FlushTarget;
 use crate::base::ids::{ReplicaKey, log_name};
@@ -24,6 +24,7 @@ use crate::error::NodeError;
 use crate::limits::{ELECTION_TICKS, HEARTBEAT_TICKS, RAFT_COMMITTED_BYTES};
 use crate::replica::membership::Membership;
 use crate::replica::raft_logger::logger;
+use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::rebuild::{RebuiltState, rebuild};
 use crate::replica::{PageCache, Replica, panic_text};
@@ -139,11 +140,11 @@ pub(crate) fn build_replica<M: Machine>(
 ) -> Result<Arc<Replica<M>>, NodeError> {
     let applied = start.saved.index.0;
     let storage = RaftStorage::new(log, start.state, start.members, start.saved, start.memberships);
-    let raw = RawNode::new(&raft_config(raft_id, applied), storage, &logger(&key, &context.problems))
+    let raft = RaftNode::new(&raft_config(raft_id, applied), storage, &logger(&key, &context.problems))
         .map_err(|error| NodeError::Machine { log: log_name(key.partition_id()), reason: error.to_string() })?;
     let replica = Replica::new(
         key,
-        raw,
+        raft,
         (start.machine, start.views),
         start.page_cache,
         environment.config,

@@ -16,9 +16,9 @@ use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
 use highwater_storage::journal::record::{Change, HardState, LogChanges};
 use highwater_storage::store::{OpenedLog, Store};
 use protobuf::Message;
+use raft::Config;
 use raft::eraftpb::ConfState;
 use raft::storage::MemStorage;
-use raft::{Config, RawNode};
 
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
@@ -26,6 +26,7 @@ use crate::context::NodeContext;
 use crate::error::{NodeError, ReplicaError};
 use crate::replica::membership::{self, Membership};
 use crate::replica::raft_logger::logger;
+use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::term_number;
 use crate::replica::{PageCache, Replica};
 
@@ -74,7 +75,7 @@ impl<M: Machine> Replica<M> {
             if let Some(offline) = self.context().offline.lock().get_mut(&self.log_id())
                 && offline.end.is_none()
             {
-                offline.end = Some(LogEnd { raft_id: self.raft_id(), known_term: inner.raw.raft.term, last });
+                offline.end = Some(LogEnd { raft_id: self.raft_id(), known_term: inner.raft.term(), last });
                 offline.report_at = Some(Monotonic(0));
             }
         });
@@ -144,12 +145,12 @@ fn latest_membership(key: &ReplicaKey, opened: &OpenedLog) -> Result<Membership,
     let before = Membership::from_bytes(&snapshot.membership).map_err(|error| corrupt(error.to_string()))?;
     let storage = MemStorage::new_with_conf_state(ConfState::from(&before));
     let config = Config { id: 1, ..Config::default() };
-    let mut raw =
-        RawNode::new(&config, storage, &logger(key, &Arc::default())).map_err(|error| corrupt(error.to_string()))?;
+    let mut raft =
+        RaftNode::new(&config, storage, &logger(key, &Arc::default())).map_err(|error| corrupt(error.to_string()))?;
     for (_, payload) in opened.log.memberships(snapshot.id.index.next())? {
         let change = membership::decode_change(&payload)
             .ok_or_else(|| corrupt("a membership change cannot be decoded".to_owned()))?;
-        raw.apply_conf_change(&change).map_err(|error| corrupt(error.to_string()))?;
+        raft.apply_conf_change(&change).map_err(|error| corrupt(error.to_string()))?;
     }
-    Ok(Membership::from(&raw.raft.prs().conf().to_conf_state()))
+    Ok(Membership::from(&raft.conf_state()))
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use highwater_core::machine::Machine;
+use raft::ProgressState;
 use raft::eraftpb::{Message, MessageType};
-use raft::{ProgressState, StateRole};
 
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
@@ -79,24 +79,22 @@ impl Pipeline {
 impl<M: Machine> Inner<M> {
     /// Keeps a pipeline for each follower while this replica leads, and none otherwise.
     pub(super) fn update_pipelines(&mut self) {
-        let raft = &mut self.raw.raft;
-        let leads = raft.state == StateRole::Leader && self.offline.is_none();
-        if !leads || self.pipelines.term != raft.term {
-            self.pipelines = Pipelines { term: raft.term, ..Pipelines::default() };
+        let raft = &mut self.raft;
+        let leads = raft.is_leader() && self.offline.is_none();
+        if !leads || self.pipelines.term != raft.term() {
+            self.pipelines = Pipelines { term: raft.term(), ..Pipelines::default() };
         }
         if !leads {
             return;
         }
 
-        let own_id = raft.id;
+        raft.leave_entries_to_pipelines();
         let pipelines = &mut self.pipelines.by_follower;
-        for (follower, progress) in raft.mut_prs().iter_mut().filter(|(id, _)| **id != own_id) {
-            // Raft would send entries by itself otherwise.
-            progress.ins.set_cap(0);
-            pipelines.entry(*follower).or_insert_with(|| Pipeline { must_ask: true, ..Pipeline::default() });
+        for (follower, _) in raft.replicas().filter(|(id, _)| *id != raft.id()) {
+            pipelines.entry(follower).or_insert_with(|| Pipeline { must_ask: true, ..Pipeline::default() });
         }
-        if pipelines.len() >= raft.prs().iter().len() {
-            pipelines.retain(|follower, _| raft.prs().get(*follower).is_some());
+        if pipelines.len() >= raft.replicas().len() {
+            pipelines.retain(|follower, _| raft.progress(*follower).is_some());
         }
     }
 
@@ -111,19 +109,19 @@ impl<M: Machine> Inner<M> {
             (MessageType::MsgAppendResponse, true) => ResponseKind::ReplicaError,
             _ => return None,
         };
-        let raft = &self.raw.raft;
-        if message.term != raft.term {
+        let raft = &self.raft;
+        if message.term != raft.term() {
             return None;
         }
-        let progress = raft.prs().get(message.from)?;
+        let progress = raft.progress(message.from)?;
         Some(FollowerResponse { follower: message.from, kind, state: progress.state, next_index: progress.next_idx })
     }
 
     /// Updates a pipeline after Raft has handled a response.
     pub(super) fn record_response(&mut self, response: &FollowerResponse) {
-        let base = self.raw.store().base().index.0;
+        let base = self.raft.store().base().index.0;
         let Some(pipeline) = self.pipelines.by_follower.get_mut(&response.follower) else { return };
-        let Some(progress) = self.raw.raft.mut_prs().get_mut(response.follower) else { return };
+        let Some(progress) = self.raft.progress(response.follower) else { return };
         let is_probed = progress.state == ProgressState::Probe;
         pipeline.silent_ticks = 0;
 
@@ -135,15 +133,16 @@ impl<M: Machine> Inner<M> {
                 pipeline.must_ask |= is_probed || pipeline.is_paused || may_be_lost || progress.next_idx <= base;
                 if planted!(UnconfirmedSentAgain) && may_be_lost {
                     pipeline.release();
-                    progress.become_replicate();
+                    self.raft.continue_after_confirmed(response.follower);
                 }
             }
             ResponseKind::Confirmation { index, has_consumers } => {
                 pipeline.has_consumers = has_consumers;
-                // Raft ends a probe only when new entries are confirmed.
                 if is_probed && index.saturating_add(1) == progress.next_idx {
-                    progress.become_replicate();
+                    self.raft.continue_after_confirmed(response.follower);
                 }
+
+                let progress = self.raft.progress(response.follower).expect("the follower is still a member");
                 while let Some((_, credit)) = pipeline.in_flight.pop_front_if(|(last, _)| *last <= progress.matched) {
                     credit.confirm();
                     pipeline.unconfirmed_ticks = 0;
@@ -165,11 +164,11 @@ impl<M: Machine> Inner<M> {
 impl<M: Machine> Replica<M> {
     /// Notices followers that are silent or confirm nothing.
     pub(super) fn tick_pipelines(&self, inner: &mut Inner<M>) {
-        let log = &inner.raw.raft.raft_log;
+        let committed = inner.raft.committed();
         let pipelines = &mut inner.pipelines;
-        let is_stalled = log.committed == pipelines.committed && log.committed < inner.folded.index.0;
+        let is_stalled = committed == pipelines.committed && committed < inner.folded.index.0;
         pipelines.ticks_without_commit = if is_stalled { pipelines.ticks_without_commit.saturating_add(1) } else { 0 };
-        pipelines.committed = log.committed;
+        pipelines.committed = committed;
 
         for (follower, pipeline) in &mut pipelines.by_follower {
             pipeline.silent_ticks = pipeline.silent_ticks.saturating_add(1);

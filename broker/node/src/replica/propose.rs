@@ -9,7 +9,6 @@ use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, LeaderContext, Machine, Outcome, Until, Wait};
 use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
-use raft::StateRole;
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 
 use crate::base::clock::Clock;
@@ -18,7 +17,6 @@ use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
 use crate::peer::effects::PendingEffect;
 use crate::replica::held::Hold;
-use crate::replica::raft_storage::RaftStorage;
 use crate::replica::replies::{Condition, Reply};
 use crate::replica::{Inner, Replica};
 
@@ -131,7 +129,7 @@ impl<M: Machine> Replica<M> {
     /// it rolled.
     pub(crate) fn roll_expired(self: &Arc<Self>, log_start: Offset, expired: bool, outbox: &mut dyn Outbox) -> bool {
         let rolled = self.locked_step(outbox, |replica, inner, outbox| {
-            let log = &inner.raw.store().log;
+            let log = &inner.raft.store().log;
             if inner.why_not_serving().or_else(|| replica.context().flush.rejection()).is_some() {
                 return false;
             }
@@ -245,7 +243,7 @@ impl<M: Machine> Replica<M> {
             committed = inner.folded.index;
         }
         while let Some((entry, effect)) = inner.effects.pop_front_if(|(entry, _)| entry.index <= committed) {
-            let store = inner.raw.store();
+            let store = inner.raft.store();
             if entry.index <= store.base().index || store.log.term_at(entry.index) == Some(entry.term) {
                 self.release_effect(effect, outbox);
             }
@@ -274,7 +272,7 @@ impl<M: Machine> Replica<M> {
     /// Proposes a batch and folds it, so that the next request can be decided. The next Ready writes it.
     fn propose_held(&self, inner: &mut Inner<M>, frame: Bytes) -> Result<EntryId, ReplicaError> {
         let id = self.give_to_raft(inner, frame.clone())?;
-        assert_eq!(inner.raw.raft.raft_log.last_index(), id.index.0, "Raft gave a held batch another index");
+        assert_eq!(inner.raft.last_index(), id.index.0, "Raft gave a held batch another index");
         inner.held.bytes += frame.len();
         inner.fold(&LogEntry { id, frame });
         Ok(id)
@@ -286,9 +284,9 @@ impl<M: Machine> Replica<M> {
         let entry = RaftEntry { data: frame, ..RaftEntry::default() };
         let mut message = Message::default();
         message.set_msg_type(MessageType::MsgPropose);
-        message.from = inner.raw.raft.id;
+        message.from = inner.raft.id();
         message.set_entries(vec![entry].into());
-        if let Err(error) = inner.raw.step(message) {
+        if let Err(error) = inner.raft.step(message) {
             // This replica is transferring its leadership or has just lost it.
             tracing::debug!(replica = %self.key(), %error, "Raft dropped a proposal");
             return Err(ReplicaError::NotLeader { epoch: inner.epoch() });
@@ -299,7 +297,7 @@ impl<M: Machine> Replica<M> {
     /// Rolls the active segment if it is full or too old. A roll is an entry like any other. Returns whether it rolled.
     #[inline(never)]
     fn roll_if_due(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {
-        let log = &inner.raw.store().log;
+        let log = &inner.raft.store().log;
         if !log.active_segment_has_records() {
             return false;
         }
@@ -327,7 +325,7 @@ impl<M: Machine> Replica<M> {
         if !inner.is_newly_elected() {
             return;
         }
-        inner.elected_in = Some(inner.raw.raft.term);
+        inner.elected_in = Some(inner.raft.term());
         let mut outcome = std::mem::take(&mut inner.outcome);
         let (config, cluster) = inner.environment();
         let leading = inner.leading(clock, &config, &cluster);
@@ -343,12 +341,11 @@ impl<M: Machine> Inner<M> {
         if let Some(rejection) = &self.offline {
             return Some(rejection.clone());
         }
-        let raft = &self.raw.raft;
+        let raft = &self.raft;
         // A leader serves until its term ends. Asking Raft each time would mean a look into the log.
-        let mut serves =
-            raft.state == StateRole::Leader && (self.elected_in == Some(raft.term) || raft.commit_to_current_term());
+        let mut serves = raft.is_leader() && (self.elected_in == Some(raft.term()) || raft.has_committed_in_term());
         if planted!(ServesTooEarly) {
-            serves = raft.state == StateRole::Leader;
+            serves = raft.is_leader();
         }
         (!serves).then(|| ReplicaError::NotLeader { epoch: self.epoch() })
     }
@@ -356,7 +353,7 @@ impl<M: Machine> Inner<M> {
     /// Returns why no request can be decided now. During a leadership transfer nothing can be appended, so a decision
     /// would change only this machine's state. If the transfer fails, the machine would continue with that state.
     pub(crate) fn why_not_deciding(&self) -> Option<ReplicaError> {
-        let is_transferring = self.raw.raft.lead_transferee.is_some();
+        let is_transferring = self.raft.successor().is_some();
         match self.why_not_serving() {
             None if is_transferring => Some(ReplicaError::NotLeader { epoch: self.epoch() }),
             rejection => rejection,
@@ -373,12 +370,12 @@ impl<M: Machine> Inner<M> {
         if planted!(AnswersUnconfirmed) {
             return false;
         }
-        !self.raw.raft.prs().is_singleton()
+        !self.raft.is_only_voter()
     }
 
     /// Whether this replica serves in a term that the machine does not know of yet.
     pub(crate) fn is_newly_elected(&self) -> bool {
-        self.why_not_serving().is_none() && self.elected_in != Some(self.raw.raft.term)
+        self.why_not_serving().is_none() && self.elected_in != Some(self.raft.term())
     }
 
     /// What the machine sees besides its own state.
@@ -387,7 +384,7 @@ impl<M: Machine> Inner<M> {
     }
 
     fn leading<'a>(&self, clock: Clock, config: &'a TopicConfig, cluster: &'a Cluster) -> LeaderContext<'a> {
-        let voters = self.raw.raft.prs().conf().voters().ids().iter().count();
+        let voters = self.raft.voters().count();
         LeaderContext {
             now: clock.now,
             wall: clock.wall,
@@ -405,25 +402,14 @@ impl<M: Machine> Inner<M> {
     /// Builds an internal entry for the next index.
     fn frame(&self, kind: FrameKind, payload: &[u8]) -> Bytes {
         let id = EntryId { index: self.folded.index.next(), term: self.epoch() };
-        internal_frame(kind, id, self.raw.store().log.next_offset(), payload)
+        internal_frame(kind, id, self.raft.store().log.next_offset(), payload)
     }
 
     pub(crate) fn committed(&self) -> Index {
-        let raft = &self.raw.raft;
-        if planted!(OlderTermCommits) && raft.state == StateRole::Leader {
-            return durable_on(raft, raft.prs().conf().voters().ids().iter().count() / 2 + 1);
+        let raft = &self.raft;
+        if planted!(OlderTermCommits) && raft.is_leader() {
+            return Index(raft.durable_on(raft.voters().count() / 2 + 1));
         }
-        Index(raft.raft_log.committed)
+        Index(raft.committed())
     }
-}
-
-/// The highest index that is durable on `copies` voters, or on all if there are fewer. That can happen during a
-/// membership change.
-pub(crate) fn durable_on(raft: &raft::Raft<RaftStorage>, copies: usize) -> Index {
-    let voters = raft.prs().conf().voters();
-    let of_voters = raft.prs().iter().filter(|(id, _)| voters.contains(**id));
-    let mut matched: Vec<u64> = of_voters.map(|(_, progress)| progress.matched).collect();
-    matched.sort_unstable_by(|left, right| right.cmp(left));
-    let rank = copies.min(matched.len()).saturating_sub(1);
-    Index(matched.get(rank).copied().unwrap_or(0))
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Index;
+use raft::ProgressState;
 use raft::eraftpb::{Message, MessageType};
-use raft::{ProgressState, StateRole};
 
 use crate::base::clock::Clock;
 use crate::base::ids::node_of;
@@ -62,9 +62,9 @@ impl<M: Machine> Replica<M> {
     /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together would split the votes.
     pub(crate) fn campaign_soon(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, _| {
-            if inner.takes_input() && inner.raw.raft.leader_id == 0 {
+            if inner.takes_input() && inner.raft.leader().is_none() {
                 inner.randomize_election_timeout(replica.context().election_seed);
-                inner.raw.raft.election_elapsed = inner.raw.raft.election_elapsed.max(ELECTION_TICKS);
+                inner.raft.expire_lease();
                 inner.next_tick = inner.next_tick.map(|_| clock.now);
             }
         });
@@ -89,13 +89,13 @@ impl<M: Machine> Replica<M> {
                 replica.waiters().tick();
                 inner.waiting_producers.retain(Sender::is_awaited);
                 replica.adjust_election_clock(inner, clock.now);
-                let next = inner.raw.raft.lead_transferee;
-                inner.raw.tick();
+                let next = inner.raft.successor();
+                inner.raft.tick();
                 if !plan.needs_heartbeats {
-                    inner.drop_heartbeats();
+                    inner.raft.drop_heartbeats();
                 }
-                if planted!(HandoverNeverEnds) && inner.raw.raft.state == StateRole::Leader {
-                    inner.raw.raft.lead_transferee = next;
+                if planted!(HandoverNeverEnds) && inner.raft.is_leader() {
+                    inner.raft.keep_successor(next);
                 }
                 inner.randomize_election_timeout(replica.context().election_seed);
                 replica.handle_readys(inner, outbox);
@@ -118,7 +118,7 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
     ) {
         // The message may be for an earlier replica on this node, which was removed.
-        if !inner.takes_input() || message.to != inner.raw.raft.id {
+        if !inner.takes_input() || message.to != inner.raft.id() {
             return;
         }
 
@@ -148,22 +148,22 @@ impl<M: Machine> Replica<M> {
         inner.leader_held_by_all = inner.leader_held_by_all.max(held_by_all);
         if planted!(SentCountsAsTaken)
             && message.get_msg_type() == MessageType::MsgAppendResponse
-            && let Some(progress) = inner.raw.raft.prs().get(message.from)
+            && let Some(progress) = inner.raft.progress(message.from)
             && progress.state == ProgressState::Replicate
             && !message.reject
         {
             message.index = progress.next_idx - 1;
         }
-        let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
+        let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raft.term();
         let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
         let rival = Rival::of(&message);
-        let term = inner.raw.raft.term;
-        if let Err(error) = inner.raw.step(message) {
+        let term = inner.raft.term();
+        if let Err(error) = inner.raft.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
         }
         // The first entry of the term follows soon. If it waited for a read, so would the elections of all other partitions.
-        if inner.raw.raft.term > term {
-            inner.raw.store().log.prefetch_end();
+        if inner.raft.term() > term {
+            inner.raft.store().log.prefetch_end();
         }
         if let Some(rival) = &rival {
             self.meet_rival(inner, rival);
@@ -185,27 +185,26 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
-        let voters: Vec<i32> = inner.raw.raft.prs().conf().voters().ids().iter().map(node_of).collect();
+        let voters: Vec<i32> = inner.raft.voters().map(|(raft_id, _)| node_of(raft_id)).collect();
         // Over slow links, acknowledged records still arrive. They would be lost with the leadership.
         let is_urgent = inner.pipelines.ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
         let mut is_cut_off = reports.needs_other_leader(&voters, is_urgent);
         if planted!(StalledLeaderStays) {
             is_cut_off = false;
         }
-        if is_cut_off && inner.raw.raft.state == StateRole::Leader {
-            let term = inner.raw.raft.term;
-            inner.raw.raft.become_follower(term, raft::INVALID_ID);
+        if is_cut_off && inner.raft.is_leader() {
+            inner.raft.step_down();
         }
         if is_cut_off || reports.is_set_aside(node_of(self.raft_id())) {
-            inner.raw.raft.set_randomized_election_timeout(2 * ELECTION_TICKS - 1);
+            inner.raft.set_election_timeout(2 * ELECTION_TICKS - 1);
         }
     }
 
     pub(super) fn start_election(&self, inner: &mut Inner<M>) {
-        if !inner.raw.raft.promotable() {
+        if !inner.raft.can_lead() {
             return;
         }
-        if let Err(error) = inner.raw.campaign() {
+        if let Err(error) = inner.raft.campaign() {
             tracing::error!(replica = %self.key(), %error, "could not start an election");
         }
     }
@@ -235,8 +234,8 @@ impl<M: Machine> RaftReplica for Replica<M> {
 
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool {
         let is_behind = self.locked_step(outbox, |replica, inner, outbox| {
-            let raft = &inner.raw.raft;
-            let durable_commit = raft.raft_log.committed.min(raft.raft_log.persisted);
+            let raft = &inner.raft;
+            let durable_commit = raft.committed().min(raft.persisted());
             if !inner.takes_input() {
                 return false;
             }
@@ -246,9 +245,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
             if durable_commit >= behind.base {
                 let mut message = Message::default();
                 message.set_msg_type(MessageType::MsgAppendResponse);
-                message.from = raft.id;
+                message.from = raft.id();
                 message.to = behind.from;
-                message.term = raft.term;
+                message.term = raft.term();
                 message.index = durable_commit;
                 message.commit = durable_commit;
                 replica.send(inner, vec![message], outbox);
@@ -269,22 +268,20 @@ impl<M: Machine> RaftReplica for Replica<M> {
     fn node_lost(self: Arc<Self>, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |_, inner, _| {
             let is_busy = !inner.takes_input();
-            let raft = &mut inner.raw.raft;
-            let leader = raft.leader_id;
             if planted!(LossSleptThrough) {
                 return;
             }
-            if leader == raft.id {
+            let Some(leader) = inner.raft.leader() else { return };
+            if leader == inner.raft.id() {
                 // Raft's clock shows whether a majority is left.
                 inner.wake();
                 return;
             }
-            if is_busy || leader == 0 || node_of(leader) != node_id {
+            if is_busy || node_of(leader) != node_id {
                 return;
             }
-            // End the leader's lease, so that votes are accepted. The random part of the timeout decides which follower
-            // starts.
-            raft.election_elapsed = raft.election_elapsed.max(ELECTION_TICKS);
+            // Votes are now accepted. The random part of the timeout decides which follower starts.
+            inner.raft.expire_lease();
             inner.next_tick = Some(clock.now);
         });
     }
@@ -300,18 +297,17 @@ impl<M: Machine> RaftReplica for Replica<M> {
             return false;
         }
         let gives = self.locked_step(outbox, |_, inner, _| {
-            let raft = &inner.raw.raft;
-            let last = raft.raft_log.last_index();
+            let raft = &inner.raft;
+            let last = raft.last_index();
             let is_close = raft
-                .prs()
-                .get(raft_id)
+                .progress(raft_id)
                 .is_some_and(|next| next.matched.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= last);
             // A second transfer would start a second election, and split the votes.
             let is_able = inner.why_not_serving().is_none()
                 && is_close
-                && raft_id != raft.id
-                && raft.prs().conf().voters().contains(raft_id)
-                && raft.lead_transferee.is_none_or(|next| next == raft_id);
+                && raft_id != raft.id()
+                && raft.is_voter(raft_id)
+                && raft.successor().is_none_or(|next| next == raft_id);
             if !is_able {
                 return false;
             }
@@ -321,7 +317,7 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 gives = true;
             }
             if gives {
-                inner.raw.transfer_leader(raft_id);
+                inner.raft.transfer_leader(raft_id);
             }
             gives
         });
@@ -330,28 +326,25 @@ impl<M: Machine> RaftReplica for Replica<M> {
 
     fn transfer_leadership(self: Arc<Self>, to: &dyn Fn(i32) -> bool, outbox: &mut dyn Outbox) -> bool {
         let leads = self.locked_step(outbox, |_, inner, _| {
-            let raft = &inner.raw.raft;
-            if !inner.takes_input() || !raft.promotable() {
+            let raft = &inner.raft;
+            if !inner.takes_input() || !raft.can_lead() {
                 return false;
             }
-            if raft.state != StateRole::Leader {
+            if !raft.is_leader() {
                 // The next leader may need this replica's vote.
-                return raft.leader_id == 0 && inner.has_majority(to);
+                return raft.leader().is_none() && inner.has_majority(to);
             }
             // A transfer is already running. The voter with the longest log changes all the time, and a second transfer
             // would start a second election.
-            if raft.lead_transferee.is_some_and(|next| to(node_of(next))) {
+            if raft.successor().is_some_and(|next| to(node_of(next))) {
                 return true;
             }
-            let voters = raft.prs().conf().voters();
             // Raft sometimes forgets which followers are active. The heartbeats between nodes are more reliable.
-            let able =
-                raft.prs().iter().filter(|(id, _)| **id != raft.id && voters.contains(**id) && to(node_of(**id)));
+            let able = raft.voters().filter(|(id, _)| *id != raft.id() && to(node_of(*id)));
             let Some((next, _)) = able.max_by_key(|(_, progress)| progress.matched) else { return false };
-            let next = *next;
             // Raft's clock must run, in case the transfer fails.
             inner.wake();
-            inner.raw.transfer_leader(next);
+            inner.raft.transfer_leader(next);
             true
         });
         leads.unwrap_or(false)
@@ -362,9 +355,9 @@ impl<M: Machine> Inner<M> {
     /// Returns why this replica must go offline if it lacks entries that it once acknowledged. The commit index of a
     /// heartbeat never exceeds what its receiver acknowledged. Raft would panic.
     fn lost_entries(&self, message: &Message) -> Option<String> {
-        let raft = &self.raw.raft;
-        let last = raft.raft_log.last_index();
-        let is_heartbeat = message.get_msg_type() == MessageType::MsgHeartbeat && message.term >= raft.term;
+        let raft = &self.raft;
+        let last = raft.last_index();
+        let is_heartbeat = message.get_msg_type() == MessageType::MsgHeartbeat && message.term >= raft.term();
         (is_heartbeat && message.commit > last).then(|| {
             format!(
                 "the log ends at entry {last}, but this replica acknowledged entries up to {}: the data directory is an old copy, or the disk lost written data",
@@ -376,30 +369,30 @@ impl<M: Machine> Inner<M> {
     /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower has lost them. Raft
     /// would send them again, and the next heartbeat would no longer show the loss.
     fn takes_back_entries(&self, message: &Message) -> bool {
-        let raft = &self.raw.raft;
+        let raft = &self.raft;
         let is_rejection = message.reject && message.get_msg_type() == MessageType::MsgAppendResponse;
         is_rejection
-            && raft.state == StateRole::Leader
-            && message.term == raft.term
-            && raft.prs().get(message.from).is_some_and(|progress| message.reject_hint < progress.matched)
+            && raft.is_leader()
+            && message.term == raft.term()
+            && raft.progress(message.from).is_some_and(|progress| message.reject_hint < progress.matched)
     }
 
     /// The last entry that is durable on all replicas, as far as this one knows. Replicas on abandoned nodes do not
     /// count.
     pub(crate) fn held_by_all(&self, liveness: &Heartbeats) -> Index {
-        let raft = &self.raw.raft;
-        if raft.state != StateRole::Leader {
+        let raft = &self.raft;
+        if !raft.is_leader() {
             return self.leader_held_by_all;
         }
-        let counted = raft.prs().iter().filter(|(id, _)| !liveness.is_abandoned(node_of(**id)));
+        let counted = raft.replicas().filter(|(id, _)| !liveness.is_abandoned(node_of(*id)));
         Index(counted.map(|(_, progress)| progress.matched).min().unwrap_or(0))
     }
 
-    /// Sets a reproducible election timeout. Raft would use the process's own random numbers, which no seed repeats.
+    /// Sets a reproducible election timeout.
     fn randomize_election_timeout(&mut self, seed: u64) {
-        let raft = &mut self.raw.raft;
-        let drawn = ELECTION_TICKS + random_number(seed, raft.id, raft.term) % RANDOM_TICKS;
-        raft.set_randomized_election_timeout(drawn);
+        let raft = &mut self.raft;
+        let drawn = ELECTION_TICKS + random_number(seed, raft.id(), raft.term()) % RANDOM_TICKS;
+        raft.set_election_timeout(drawn);
     }
 }
 

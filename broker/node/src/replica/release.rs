@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Index;
-use raft::StateRole;
 
 use crate::base::ids::node_of;
 use crate::replica::{Inner, Replica};
@@ -26,18 +25,18 @@ impl<M: Machine> Replica<M> {
         self.with_lock(|inner| {
             let held = match kept_for {
                 KeptFor::All => inner.held_by_all(&self.context().heartbeats),
-                KeptFor::Alive if inner.raw.raft.state == StateRole::Leader => self.held_by_alive(inner),
+                KeptFor::Alive if inner.raft.is_leader() => self.held_by_alive(inner),
                 KeptFor::Alive | KeptFor::Nobody => Index(u64::MAX),
             };
-            inner.raw.mut_store().release(held)
+            inner.raft.mut_store().release(held)
         })
     }
 
     /// Returns the last entry that is durable on all followers whose nodes are alive.
     fn held_by_alive(&self, inner: &Inner<M>) -> Index {
         let mut held = u64::MAX;
-        for (id, progress) in inner.raw.raft.prs().iter() {
-            if self.context().heartbeats.is_alive(node_of(*id)) {
+        for (id, progress) in inner.raft.replicas() {
+            if self.context().heartbeats.is_alive(node_of(id)) {
                 held = held.min(progress.matched);
             }
         }

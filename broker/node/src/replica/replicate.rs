@@ -7,8 +7,8 @@ use std::ops::Bound;
 use std::sync::{Arc, Weak};
 
 use highwater_core::machine::Machine;
+use raft::ProgressState;
 use raft::eraftpb::{Entry, Message, MessageType};
-use raft::{ProgressState, StateRole};
 
 use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
@@ -21,7 +21,7 @@ use crate::replica::{Inner, Replica};
 impl<M: Machine> Replica<M> {
     /// Sends each follower what it may get now. `appended` are the last entries of the log, if they are at hand.
     pub(super) fn replicate(&self, inner: &mut Inner<M>, appended: &[Entry], outbox: &mut dyn Outbox) {
-        if inner.raw.raft.state != StateRole::Leader && inner.pipelines.by_follower.is_empty() {
+        if !inner.raft.is_leader() && inner.pipelines.by_follower.is_empty() {
             return;
         }
         inner.update_pipelines();
@@ -39,7 +39,7 @@ impl<M: Machine> Replica<M> {
 
     fn replicate_to(&self, inner: &mut Inner<M>, follower: u64, appended: &[Entry], outbox: &mut dyn Outbox) {
         let next_index = inner.next_index(follower);
-        if next_index <= inner.raw.store().base().index.0 {
+        if next_index <= inner.raft.store().base().index.0 {
             if std::mem::take(&mut inner.pipeline(follower).must_ask) {
                 self.announce_missing_entries(inner, follower, outbox);
             }
@@ -76,9 +76,9 @@ impl<M: Machine> Replica<M> {
         }
 
         let last_sent = inner.next_index(follower) - 1;
-        let commit = inner.raw.raft.raft_log.committed.min(last_sent);
+        let commit = inner.raft.committed().min(last_sent);
         let is_all = last_sent == inner.folded.index.0;
-        let never_waits = self.is_internal || inner.raw.raft.has_pending_conf();
+        let never_waits = self.is_internal || inner.raft.has_pending_conf();
         let urgent_commit = inner.urgent_commit(follower);
         let pipeline = inner.pipeline(follower);
         pipeline.was_sent_all |= is_all;
@@ -96,7 +96,7 @@ impl<M: Machine> Replica<M> {
         if !inner.is_streaming(follower) || inner.pipelines.by_follower[&follower].is_reading {
             return false;
         }
-        let readable = inner.raw.store().base().index.0 + 1..=inner.folded.index.0;
+        let readable = inner.raft.store().base().index.0 + 1..=inner.folded.index.0;
         readable.contains(&inner.next_index(follower)) && !self.is_throttle_used_up(inner, follower)
     }
 
@@ -137,11 +137,11 @@ impl<M: Machine> Replica<M> {
     }
 
     fn priority(&self, inner: &Inner<M>, follower: u64) -> Priority {
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         // Without another follower, a commit also waits for the old entries of this one.
-        let is_awaited = inner.next_index(follower) > raft.raft_log.committed
+        let is_awaited = inner.next_index(follower) > raft.committed()
             || inner.pipelines.ticks_without_commit >= UNCONFIRMED_TICKS
-            || raft.lead_transferee == Some(follower);
+            || raft.successor() == Some(follower);
 
         if self.is_new_replica(inner, follower) {
             Priority::Move
@@ -176,24 +176,22 @@ impl<M: Machine> Replica<M> {
         if let Some(unsent) = &mut pipeline.unsent {
             unsent.subtract(bytes);
         }
-        if let Some(progress) = inner.raw.raft.mut_prs().get_mut(follower) {
-            progress.optimistic_update(last);
-        }
+        inner.raft.note_sent(follower, last);
     }
 
     fn send_append(&self, inner: &mut Inner<M>, follower: u64, entries: Vec<Entry>, outbox: &mut dyn Outbox) {
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         let index = inner.next_index(follower) - 1;
         let last = index + entries.len() as u64;
         assert!(entries.last().is_none_or(|entry| entry.index == last), "entries do not follow entry {index}");
         let message = Message {
             msg_type: MessageType::MsgAppend,
             to: follower,
-            from: raft.id,
-            term: raft.term,
+            from: raft.id(),
+            term: raft.term(),
             index,
-            log_term: raft.raft_log.term(index).expect("the log has the terms from its base on"),
-            commit: raft.raft_log.committed,
+            log_term: raft.term_of(index).expect("the log has the terms from its base on"),
+            commit: raft.committed(),
             entries: entries.into(),
             ..Message::default()
         };
@@ -210,8 +208,8 @@ impl<M: Machine> Replica<M> {
     fn announce_missing_entries(&self, inner: &Inner<M>, follower: u64, outbox: &mut dyn Outbox) {
         let topic_id = self.key().topic_id.as_bytes().to_vec();
         let partition = self.key().partition;
-        let from = inner.raw.raft.id;
-        let base = inner.raw.store().base().index.0;
+        let from = inner.raft.id();
+        let base = inner.raft.store().base().index.0;
         let log_start = inner.machine.manifest().map(|manifest| manifest.log_start.0);
         let is_urgent = !self.has_enough_voters(inner, base);
         let behind =
@@ -221,13 +219,11 @@ impl<M: Machine> Replica<M> {
 
     /// Whether `acks=all` can be answered by the live voters that have the entry `base`.
     fn has_enough_voters(&self, inner: &Inner<M>, base: u64) -> bool {
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         let mut voters = 0;
         let mut usable = 0;
-        for (raft_id, progress) in
-            raft.prs().iter().filter(|(raft_id, _)| raft.prs().conf().voters().contains(**raft_id))
-        {
-            let is_alive = *raft_id == raft.id || self.context().heartbeats.is_alive(node_of(*raft_id));
+        for (raft_id, progress) in raft.voters() {
+            let is_alive = raft_id == raft.id() || self.context().heartbeats.is_alive(node_of(raft_id));
             voters += 1;
             usable += usize::from(is_alive && progress.matched >= base);
         }
@@ -257,13 +253,13 @@ impl<M: Machine> Inner<M> {
 
     /// The first entry that a follower was not sent.
     pub(super) fn next_index(&self, follower: u64) -> u64 {
-        self.raw.raft.prs().get(follower).expect("a pipeline belongs to a member").next_idx
+        self.raft.progress(follower).expect("a pipeline belongs to a member").next_idx
     }
 
     /// Whether this replica leads, and expects a follower to take its next entries.
     pub(super) fn is_streaming(&self, follower: u64) -> bool {
         self.pipelines.by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
-            && self.raw.raft.prs().get(follower).is_some_and(|progress| progress.state == ProgressState::Replicate)
+            && self.raft.progress(follower).is_some_and(|progress| progress.state == ProgressState::Replicate)
     }
 
     /// Whether a follower is in sync, and is about to get further entries.

@@ -5,8 +5,8 @@
 //! the replica of the lower rank yields. It gets the other's request before the response to its own.
 
 use highwater_core::machine::Machine;
+use raft::StateRole;
 use raft::eraftpb::{Message, MessageType};
-use raft::{INVALID_ID, StateRole};
 
 use crate::replica::raft_step::random_number;
 use crate::replica::{Inner, Replica};
@@ -50,27 +50,27 @@ impl Yields {
 impl<M: Machine> Replica<M> {
     /// Decides which of the two goes on. Call it right after Raft has handled the rival's request.
     pub(super) fn meet_rival(&self, inner: &mut Inner<M>, rival: &Rival) {
-        let raft = &mut inner.raw.raft;
-        let term = raft.term;
+        let raft = &mut inner.raft;
+        let term = raft.term();
 
-        if raft.state == StateRole::PreCandidate {
-            let log_end = (raft.raft_log.last_term(), raft.raft_log.last_index());
+        if raft.role() == StateRole::PreCandidate {
+            let log_end = (raft.last_term(), raft.last_index());
             if log_end > rival.log_end {
                 // The rival cannot win here. It may have ignored the first request, while it still trusted the leader.
                 return self.start_election(inner);
             }
-            if log_end == rival.log_end && self.rank(raft.id, term) > self.rank(rival.raft_id, term) {
+            if log_end == rival.log_end && self.rank(raft.id(), term) > self.rank(rival.raft_id, term) {
                 return;
             }
         }
 
-        if !raft.msgs.last().is_some_and(grants_pre_vote) || !inner.yields.insert(term, rival.raft_id) {
+        if !raft.has_granted_pre_vote() || !inner.yields.insert(term, rival.raft_id) {
             return;
         }
-        match raft.state {
-            StateRole::Follower | StateRole::PreCandidate => raft.become_follower(term, INVALID_ID),
+        match raft.role() {
+            StateRole::Follower | StateRole::PreCandidate => raft.step_down(),
             // Its votes may still come.
-            StateRole::Candidate => raft.election_elapsed = 0,
+            StateRole::Candidate => raft.restart_election_clock(),
             StateRole::Leader => {}
         }
     }
@@ -81,8 +81,4 @@ impl<M: Machine> Replica<M> {
         let seed = topic.wrapping_add_signed(self.key().partition.into());
         random_number(seed, raft_id, term)
     }
-}
-
-fn grants_pre_vote(message: &Message) -> bool {
-    message.get_msg_type() == MessageType::MsgRequestPreVoteResponse && !message.reject
 }

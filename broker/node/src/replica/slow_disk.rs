@@ -11,7 +11,6 @@ use std::sync::atomic::Ordering;
 use highwater_core::machine::Machine;
 use highwater_storage::scheduler::Blocking;
 use parking_lot::MutexGuard;
-use raft::StateRole;
 use raft::eraftpb::{Message, MessageType};
 
 use crate::base::outbox::Outbox;
@@ -62,12 +61,8 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// Counts the sender of a keep-alive for the leader's majority. Raft does not get the message.
     pub(super) fn receive_keep_alive(&mut self, message: &Message) {
-        let raft = &mut self.raw.raft;
-        if raft.state == StateRole::Leader
-            && raft.term == message.term
-            && let Some(progress) = raft.mut_prs().get_mut(message.from)
-        {
-            progress.recent_active = true;
+        if self.raft.is_leader() && self.raft.term() == message.term {
+            self.raft.count_as_active(message.from);
         }
     }
 }

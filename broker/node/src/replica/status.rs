@@ -22,15 +22,13 @@ impl<M: Machine> Replica<M> {
     /// The progress of all replicas, including this one. Only a leader knows it.
     pub(crate) fn replica_progress(self: &Arc<Self>) -> Vec<ReplicaProgress> {
         self.with_lock(|inner| {
-            let raft = &inner.raw.raft;
-            let voters = raft.prs().conf().voters();
-
+            let raft = &inner.raft;
             let mut replicas = Vec::new();
-            for (&raft_id, progress) in raft.prs().iter() {
-                let last = if raft_id == raft.id { raft.raft_log.last_index() } else { progress.matched };
+            for (raft_id, progress) in raft.replicas() {
+                let last = if raft_id == raft.id() { raft.last_index() } else { progress.matched };
                 replicas.push(ReplicaProgress {
                     node_id: node_of(raft_id),
-                    votes: voters.contains(raft_id),
+                    votes: raft.is_voter(raft_id),
                     last: Index(last),
                 });
             }
@@ -89,18 +87,18 @@ pub struct RaftStatus {
 impl<M: Machine> Replica<M> {
     pub(crate) fn raft_status(self: &Arc<Self>) -> RaftStatus {
         self.with_lock(|inner| {
-            let raft = &inner.raw.raft;
+            let raft = &inner.raft;
             RaftStatus {
                 topic_id: self.key().topic_id,
                 partition: self.key().partition,
-                raft_id: raft.id,
-                term: raft.term,
-                vote: raft.vote,
-                committed: Index(raft.raft_log.committed),
+                raft_id: raft.id(),
+                term: raft.term(),
+                vote: raft.vote(),
+                committed: Index(raft.committed()),
                 last: inner.folded,
-                is_leader: raft.state == raft::StateRole::Leader && inner.offline.is_none(),
+                is_leader: raft.is_leader() && inner.offline.is_none(),
                 is_offline: inner.offline.is_some(),
-                is_hibernating: inner.next_tick.is_none() && !raft.prs().is_singleton(),
+                is_hibernating: inner.next_tick.is_none() && !raft.is_only_voter(),
             }
         })
     }

@@ -4,8 +4,7 @@
 //! Anything else returns it to the usual interval. The loss of a node wakes its followers at once.
 
 use highwater_core::machine::Machine;
-use raft::eraftpb::MessageType;
-use raft::{INVALID_ID, StateRole};
+use raft::StateRole;
 
 use crate::base::ids::node_of;
 use crate::limits::{RAFT_TICK_MS, RARE_TICK_MS, RARE_TICKS};
@@ -38,14 +37,14 @@ impl TickPace {
 impl<M: Machine> Replica<M> {
     /// Call it at each tick, before Raft counts that.
     pub(super) fn plan_tick(&self, inner: &mut Inner<M>) -> TickPlan {
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         let pace = &mut inner.pace;
-        let earlier_end = std::mem::replace(&mut pace.end, raft.raft_log.last_index());
+        let earlier_end = std::mem::replace(&mut pace.end, raft.last_index());
         let has_grown = pace.end > earlier_end;
         let had_grown = std::mem::replace(&mut pace.had_grown, has_grown);
-        pace.silent_ticks = if raft.election_elapsed == 0 { 0 } else { pace.silent_ticks + 1 };
+        pace.silent_ticks = if raft.election_ticks() == 0 { 0 } else { pace.silent_ticks + 1 };
 
-        let is_in_order = match raft.state {
+        let is_in_order = match raft.role() {
             StateRole::Leader => has_grown && inner.leads_in_order(earlier_end),
             StateRole::Follower => self.follows_in_order(inner, earlier_end),
             StateRole::Candidate | StateRole::PreCandidate => false,
@@ -61,27 +60,21 @@ impl<M: Machine> Replica<M> {
 
     /// Whether the next message of a live leader is not due yet, and the entries up to `earlier_end` are durable.
     fn follows_in_order(&self, inner: &Inner<M>, earlier_end: u64) -> bool {
-        let raft = &inner.raw.raft;
+        let raft = &inner.raft;
         // The loss or resignation of a leader puts the election clock forward.
-        let silent_ticks = inner.pace.silent_ticks.max(raft.election_elapsed as u64);
+        let silent_ticks = inner.pace.silent_ticks.max(raft.election_ticks() as u64);
         silent_ticks < RARE_TICKS
-            && raft.raft_log.persisted >= earlier_end
+            && raft.persisted() >= earlier_end
             && !inner.unpersisted.has_new_vote()
-            && raft.leader_id != INVALID_ID
-            && self.context().heartbeats.is_alive(node_of(raft.leader_id))
+            && raft.leader().is_some_and(|leader| self.context().heartbeats.is_alive(node_of(leader)))
     }
 }
 
 impl<M: Machine> Inner<M> {
-    /// Drops the heartbeats of the tick that Raft has just counted.
-    pub(super) fn drop_heartbeats(&mut self) {
-        self.raw.raft.msgs.retain(|message| message.get_msg_type() != MessageType::MsgHeartbeat);
-    }
-
     /// Whether all replicas have the entries up to `earlier_end`, and nothing waits for a heartbeat or for Raft's clock.
     fn leads_in_order(&self, earlier_end: u64) -> bool {
         self.why_not_deciding().is_none()
             && self.read_indexes.is_idle()
-            && self.raw.raft.prs().iter().all(|(_, progress)| progress.matched >= earlier_end)
+            && self.raft.replicas().all(|(_, progress)| progress.matched >= earlier_end)
     }
 }
