@@ -66,10 +66,8 @@ pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
 pub const WIDEST_COLD_READ_BYTES: u64 = 1 << 20;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
-/// With so many more, low-priority work is throttled.
+/// With so many more, write-back lags: low-priority work is throttled, and so are producers that saturate the disk.
 pub const LAGGING_PIECES: u64 = 8;
-/// With so many more, write-back is behind.
-pub const BEHIND_PIECES: u64 = 24;
 /// At the limit of unsynced bytes, a piece of write-back is as large as so many others.
 pub const URGENT_PIECES: u64 = 4;
 /// How often a log that keeps growing is written back before its sync takes the rest.

@@ -40,7 +40,7 @@ use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
 pub use crate::opening::OpenedLog;
 use crate::opening::Opening;
-use crate::policy::LeastSizes;
+use crate::policy::{LeastSizes, WritePath};
 use crate::recovery;
 use crate::scheduler::{PlainThreads, Scheduler};
 use crate::scrub::Scrub;
@@ -227,7 +227,7 @@ impl Store {
             disk,
             files,
             root: root.to_owned(),
-            journal_queue: options.new_disk_queue(),
+            journal_queue: options.new_disk_queue().forcing(WritePath::Journal),
             options,
             durable_sequence: AtomicU64::new(journal.durable()),
             journal_file_bytes: journal.file_bytes(),

@@ -186,8 +186,9 @@ impl NodeThreads {
         let mut pacer = FlushPacer::new(self.linger);
         while !self.is_stopping() {
             self.notifiers.flusher.wait(pacer.next_flush());
-            if self.timed_flush(|| self.node.flush_small_logs(&mut actions)).is_some() {
+            if let Some((report, took)) = self.timed_flush(|| self.node.flush_small_logs(&mut actions)) {
                 actions.run(&self.notifiers);
+                self.node.record_flush_time(&report, FlushTime { disk: took, processor: Duration::ZERO });
             }
 
             let started = Instant::now();
@@ -403,8 +404,9 @@ impl NodeThreads {
     /// Returns how long producers have waited so far, for the next call.
     fn sample_disk_load(&self, waited_before: Duration) -> Duration {
         let waited = self.admission.waited();
-        let have_waited = waited > waited_before || self.admission.waiting() > 0 || self.node.is_disk_the_limit();
-        self.metrics.disk_load.sample(self.node.store().disk_queue(), self.metrics.flush_time(), have_waited);
+        let queue = self.node.store().disk_queue();
+        let have_waited = waited > waited_before || self.admission.waiting() > 0 || queue.is_filled_by_syncs();
+        self.metrics.disk_load.sample(queue, self.metrics.flush_time(), have_waited);
         waited
     }
 

@@ -18,7 +18,7 @@ use parking_lot::{Condvar, MappedMutexGuard, Mutex, MutexGuard};
 use crate::disk::{DiskFile, WriteBack};
 use crate::limits::{JOURNAL_PAGE_BYTES, LARGEST_WINDOW_BYTES, LEAST_WINDOW_BYTES, OPERATION_BYTES};
 pub use crate::policy::DiskWork;
-use crate::policy::{DiskEstimate, DiskPolicy, LeastSizes, PIECES, WorkLines};
+use crate::policy::{DiskEstimate, DiskPolicy, LeastSizes, PIECES, Round, WorkLines, WritePath};
 use crate::scheduler::{Blocking, PlainThreads, Scheduler};
 
 /// The queue of one disk.
@@ -66,6 +66,12 @@ impl DiskQueue {
         Self { scheduler, state: Mutex::new(state), added_bytes: AtomicU64::new(0) }
     }
 
+    /// Returns this queue with a fixed write path.
+    pub(crate) fn forcing(mut self, path: WritePath) -> Self {
+        self.state.get_mut().policy.force(path);
+        self
+    }
+
     /// Locks the policy of this disk. Take no other lock, and do no I/O, while you hold the result.
     pub fn policy(&self) -> MappedMutexGuard<'_, DiskPolicy> {
         MutexGuard::map(self.state.lock(), |state| &mut state.policy)
@@ -91,15 +97,6 @@ impl DiskQueue {
         self.policy().estimate()
     }
 
-    /// Runs a small write with its sync, and takes its time for the delay.
-    pub(crate) fn measure_delay<T>(&self, write: impl FnOnce() -> T) -> T {
-        let began = self.scheduler.now();
-        let written = write();
-        let now = self.scheduler.now();
-        self.policy().record_delay(now - began, now);
-        written
-    }
-
     /// How a kind of work has used the disk so far.
     pub fn use_by(&self, work: DiskWork) -> DiskUse {
         self.state.lock().uses[work as usize]
@@ -108,6 +105,16 @@ impl DiskQueue {
     /// The bytes of all background work so far. A disk whose clock stands still has done none.
     pub fn done_bytes(&self) -> u64 {
         self.state.lock().done_bytes
+    }
+
+    /// Plans what producers may append until the next flush.
+    pub fn plan_round(&self, producers: u64, nears_unsynced_limit: bool) -> Round {
+        self.policy().plan_round(producers, nears_unsynced_limit, self.scheduler.now())
+    }
+
+    /// Whether flushes need all of the disk.
+    pub fn is_filled_by_syncs(&self) -> bool {
+        self.policy().is_filled_by_syncs(self.scheduler.now())
     }
 
     /// Whether any piece is at the device.
@@ -252,7 +259,7 @@ impl Drop for Turn<'_> {
             state.done_bytes += self.bytes;
         }
         state.uses[self.work as usize].busy += took;
-        state.policy.end_piece(self.bytes, took, self.began + took);
+        state.policy.end_piece(self.work, self.bytes, took, self.began + took);
         state.wake_next();
     }
 }

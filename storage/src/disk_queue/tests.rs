@@ -39,7 +39,8 @@ impl TimedDisk {
 
     fn flush(&self) {
         let _flush = self.queue.begin_flush();
-        self.queue.measure_delay(|| self.transfer(0));
+        self.transfer(0);
+        self.queue.policy().record_delay(self.delay, self.clock.now());
     }
 
     /// Reads piece after piece for half a second, and returns the MB a second.

@@ -2,34 +2,79 @@
 //!
 //! A *round* lasts from one flush to the next. Once the next flush is full, a producer may only use its [`Share`]: the size of a
 //! flush, divided among the producers of the last round. So a low-rate producer passes those that saturate the disk.
-//!
-//! [`Share`]: super::Share
 
-use super::DiskPolicy;
+use std::time::Duration;
+
+use super::{DiskPolicy, Share};
 use crate::limits::RESERVE_ROUND_BYTES;
 
 /// What producers may append until the next flush begins.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
-    /// The next flush is full with this many new bytes.
-    pub flush_bytes: u64,
+    /// Any request may pass until this many bytes were appended.
+    pub open_bytes: u64,
     /// What each producer may still append then.
     pub share_bytes: u64,
+    /// Shares that were saved up may only be spent until this many bytes were appended. Equal producers would all spend them at once.
+    pub saved_bytes: u64,
+}
+
+impl Round {
+    /// Whether a request may pass, after so many bytes were appended in this round.
+    pub fn admits(&self, share: &Share, bytes: usize, appended_bytes: u64, nears_unsynced_limit: bool) -> bool {
+        if appended_bytes < self.open_bytes && !nears_unsynced_limit {
+            return true;
+        }
+        let needs_savings = bytes as u64 > self.share_bytes;
+        share.covers(bytes) && (!needs_savings || appended_bytes < self.saved_bytes)
+    }
 }
 
 impl DiskPolicy {
     /// Plans the next round, given the number of producers in the last one.
-    pub fn plan_round(&mut self, producers: u64, nears_unsynced_limit: bool) -> Round {
+    pub fn plan_round(&mut self, producers: u64, nears_unsynced_limit: bool, now: Duration) -> Round {
         // The number falls slowly, because a round may end before most producers have come.
         self.sharers = (self.sharers * 3 / 4).max(producers).max(1);
 
-        let flush_bytes = self.flush_limit.bytes;
-        let shared_bytes = if nears_unsynced_limit { RESERVE_ROUND_BYTES } else { flush_bytes };
-        Round { flush_bytes, share_bytes: shared_bytes.div_ceil(self.sharers) }
+        let (open_bytes, shared_bytes) = if nears_unsynced_limit {
+            (0, RESERVE_ROUND_BYTES)
+        } else if self.holds_producers_back(now) {
+            // Write-back does at least one piece in a round, so it catches up.
+            (0, self.paced_piece_bytes() / 2)
+        } else {
+            (self.flush_limit.bytes, self.flush_limit.bytes)
+        };
+        Round {
+            open_bytes,
+            share_bytes: shared_bytes.div_ceil(self.sharers),
+            saved_bytes: open_bytes + self.flush_limit.bytes,
+        }
     }
 
     /// Returns how many bytes may wait for the next flush.
     pub fn flush_limit_bytes(&self) -> u64 {
         self.flush_limit.bytes
+    }
+
+    /// Whether producers have to wait for write-back. That keeps the backlog small enough for a switch to syncs.
+    pub(super) fn holds_producers_back(&self, now: Duration) -> bool {
+        // Without flushes, as with `flush.mode=os`, nothing would end the saturation.
+        let has_flushes = now < self.flushed_at + self.estimate().memory();
+        has_flushes && self.is_saturated() && self.is_write_back_lagging
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Twelve producers had saved up for equal requests, and one flush then took six times as long as planned.
+    #[test]
+    fn saved_shares_wait_for_room_in_a_round_and_a_small_request_does_not() {
+        let round = Round { open_bytes: 100, share_bytes: 10, saved_bytes: 200 };
+        let mut share = Share::default();
+        share.renew(1, 50);
+        let admitted = |bytes| [99, 199, 200].map(|appended_bytes| round.admits(&share, bytes, appended_bytes, false));
+        assert_eq!([10, 50, 51].map(admitted), [[true; 3], [true, true, false], [true, false, false]]);
     }
 }

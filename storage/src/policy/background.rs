@@ -15,16 +15,12 @@ pub(super) struct Background {
     /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
     begun_during_flush: Option<u64>,
     last_flush_ended: Duration,
-    /// Write-back needs more of the disk than its turns give it.
-    pub(super) is_write_back_lagging: bool,
-    /// Bytes become dirty faster than write-back gets them to the device.
-    pub(super) is_write_back_behind: bool,
-    /// Until when the flushes count as needing all of the disk.
-    pub(super) flushes_fill_until: Duration,
+    /// No piece was at the device at any time during the last flush.
+    pub(super) was_flush_alone: bool,
     /// When the next piece of throttled work may start.
     next_yielding_turn: Duration,
     /// Until when low-priority work counts as running unthrottled.
-    pub(super) has_spare_until: Duration,
+    unthrottled_until: Duration,
 }
 
 impl DiskPolicy {
@@ -48,8 +44,8 @@ impl DiskPolicy {
             return Duration::ZERO;
         }
         let estimate = self.estimate();
-        if !self.background.is_write_back_lagging && self.background.flushes_fill_until <= now {
-            self.background.has_spare_until = now + estimate.rate_time();
+        if !self.is_write_back_lagging && !self.is_filled_by_syncs(now) {
+            self.background.unthrottled_until = now + estimate.rate_time();
             return Duration::ZERO;
         }
 
@@ -88,9 +84,14 @@ impl DiskPolicy {
     }
 
     /// Notes that the device has done a piece.
-    pub fn end_piece(&mut self, bytes: u64, took: Duration, now: Duration) {
+    pub fn end_piece(&mut self, work: DiskWork, bytes: u64, took: Duration, now: Duration) {
         self.background.running_pieces -= 1;
         self.background.running_bytes -= bytes;
+        match work {
+            DiskWork::WriteBack => self.period.rewritten_bytes += bytes,
+            DiskWork::JournalFile => self.period.has_created_journal_file = true,
+            _ => {}
+        }
         self.record_work(bytes, took, now);
     }
 
@@ -112,8 +113,13 @@ impl DiskPolicy {
 
     /// Lets background work continue.
     pub fn end_flush(&mut self, now: Duration) {
-        self.background.begun_during_flush = None;
+        self.background.was_flush_alone = self.background.begun_during_flush.take() == Some(0) && !self.is_busy();
         self.background.last_flush_ended = now;
+    }
+
+    /// Whether low-priority work has just run unthrottled.
+    pub(super) fn has_unthrottled_work(&self, now: Duration) -> bool {
+        now < self.background.unthrottled_until
     }
 
     /// Returns the bytes that the disk does in this time, within the limits of a window.
@@ -146,9 +152,9 @@ mod tests {
         let pauses = |policy: &mut DiskPolicy, bytes, seconds| {
             [(); 3].map(|()| policy.plan_pause(DiskWork::Read, bytes, Duration::from_secs(seconds)).as_millis())
         };
-        policy.background.flushes_fill_until = Duration::from_secs(2);
-        assert_eq!(pauses(&mut policy, piece_bytes, 1), [0, 25, 50]);
+        assert_eq!(pauses(&mut policy, piece_bytes, 1), [0; 3]);
         policy.record_write_back_backlog(u64::MAX);
+        assert_eq!(pauses(&mut policy, piece_bytes, 1), [0, 25, 50]);
         assert_eq!(pauses(&mut policy, piece_bytes / 4, 2), [0, 6, 12]);
 
         policy.record_write_back_backlog(0);

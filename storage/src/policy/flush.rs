@@ -1,10 +1,18 @@
-//! What a flush does with each log, and when the next flush begins.
+//! What a flush does with each log, what the policy learns from it, and when the next flush begins.
 
 use std::time::Duration;
 
-use super::DiskPolicy;
-use super::flush_rule::{FlushRule, FlushTiming};
+use super::flush_limit::LARGEST_FLUSH_BYTES;
+use super::period::Period;
+use super::{DiskPolicy, WritePath};
+use crate::limits::{OPERATION_BYTES, SEGMENT_SYNC_BYTES};
 
+/// A large flush has this many times the least bytes for a sync: 128 KiB. A smaller one says nothing about the bandwidth.
+const LARGE_FLUSH_FACTOR: usize = 16;
+/// Syncs need this many times the least bytes for each log on average: 32 KiB. Shorter ones write mostly metadata.
+const AVERAGE_FACTOR: usize = 4;
+/// A sync waits for the disk this many times: for the bytes, for the file system's metadata, and for its commit.
+const SYNC_DELAYS: u32 = 3;
 /// A flush stops waiting to grow once nothing has arrived for this long.
 const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 
@@ -24,22 +32,31 @@ pub struct FlushObservation {
     pub bytes: usize,
     /// The number of its logs.
     pub logs: usize,
-    /// Whether it has synced segments.
-    pub has_syncs: bool,
+    /// What its syncs have written.
+    pub synced: SyncedBytes,
     /// How long it took.
     pub time: FlushTime,
     /// For how long next to nothing had been appended at its end.
     pub silence: Duration,
     /// The bytes that waited for the next flush at its end.
     pub waiting_bytes: usize,
-    /// Whether write-back is behind on the disk of the segments.
-    pub is_write_back_behind: bool,
+}
+
+/// The bytes that the syncs of a flush write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SyncedBytes {
+    /// Those of its own entries.
+    pub new: usize,
+    /// Those that earlier flushes have journalled.
+    pub backlog: u64,
 }
 
 /// How the next flush makes its logs durable.
 #[derive(Clone, Copy, Debug)]
 pub struct FlushPlan {
-    rule: FlushRule,
+    /// `None` if the disk is not saturated.
+    path: Option<WritePath>,
+    least_segment_sync_bytes: usize,
     /// A sync also writes what earlier flushes have journalled, and all replicas wait for that. This limits those bytes.
     most_backlog: u64,
 }
@@ -66,13 +83,10 @@ pub struct GrowthWait {
 impl DiskPolicy {
     /// Plans the flush that begins now.
     pub fn plan_flush(&self, now: Duration) -> FlushPlan {
-        let mut most_backlog = 2 * self.window_bytes(now);
-        if self.rule.is_disk_the_limit() {
-            // Otherwise the logs that stay in the journal would add as much as the others have got rid of.
-            let estimate = self.estimate();
-            most_backlog = most_backlog.max(estimate.bytes_in(estimate.flush_time()));
-        }
-        FlushPlan { rule: self.rule, most_backlog }
+        let path = self.choice.path();
+        // Syncs have to take on all that the journal may have left, or those logs would stay in the journal.
+        let most_backlog = if path.is_some() { self.lagging_bytes() } else { 2 * self.window_bytes(now) };
+        FlushPlan { path, least_segment_sync_bytes: self.sizes.segment_sync_bytes, most_backlog }
     }
 
     /// Learns from a flush, and returns the wait before the next one.
@@ -82,28 +96,30 @@ impl DiskPolicy {
         if flush.bytes > 0 {
             self.meter.check_delay(flush.time.disk);
         }
+        if self.background.was_flush_alone && flush.is_small() {
+            self.meter.record_delay(flush.time.total(), now);
+        }
         self.record_work(flush.bytes as u64, flush.time.disk, now);
 
-        let timing = FlushTiming {
-            bytes: flush.bytes,
-            has_syncs: flush.has_syncs,
-            time: flush.time,
-            silence: flush.silence,
-            is_write_back_behind: flush.is_write_back_behind,
-            has_work_to_spare: now < self.background.has_spare_until,
-        };
-        let should_grow = self.rule.record(timing, self.estimate());
-        if self.rule.is_disk_the_limit() {
-            self.background.flushes_fill_until = now + self.estimate().rate_time();
+        self.add_to_period(&flush, now);
+        self.flushed_at = now;
+        let estimate = self.estimate();
+        let period_length = if self.choice.needs_short_period() { estimate.flush_time() } else { estimate.rate_time() };
+        if self.period.length >= period_length {
+            self.choice.record(&std::mem::take(&mut self.period));
         }
-
-        let expected_bytes = (flush.waiting_bytes + flush.bytes).min(self.flush_limit.bytes as usize);
-        should_grow.then_some(GrowthWait { expected_bytes, longest: flush.time.disk + flush.time.processor })
+        self.plan_growth(&flush)
     }
 
-    /// Whether the recent flushes show that producers want more than the disk can do.
-    pub fn is_disk_the_limit(&self) -> bool {
-        self.rule.is_disk_the_limit()
+    /// Whether producers have lately wanted more than the disk could do.
+    pub fn is_saturated(&self) -> bool {
+        self.choice.path().is_some()
+    }
+
+    /// Whether flushes need all of the disk. Otherwise the journal would be faster than syncs.
+    pub fn is_filled_by_syncs(&self, now: Duration) -> bool {
+        let is_flushing = now < self.flushed_at + self.estimate().rate_time();
+        is_flushing && self.choice.path() == Some(WritePath::Sync)
     }
 
     /// Whether the delay has to be measured with an empty flush, because no small flush has shown it lately.
@@ -111,42 +127,140 @@ impl DiskPolicy {
         self.meter.is_delay_outdated(now)
     }
 
-    /// Notes the time of a small flush that had the disk to itself.
+    /// Notes the time of such a flush, which had the disk to itself.
     pub fn record_delay(&mut self, took: Duration, now: Duration) {
         self.meter.record_delay(took, now);
+    }
+
+    fn plan_growth(&self, flush: &FlushObservation) -> Option<GrowthWait> {
+        if !self.is_large(flush) || !flush.has_silenced_producers() {
+            return None;
+        }
+        let longest = match self.choice.path()? {
+            // Half a flush may also have too few bytes for syncs.
+            WritePath::Sync => flush.time.total(),
+            // The wait saves no more than one delay.
+            WritePath::Journal => self.estimate().delay,
+        };
+        let expected_bytes = (flush.waiting_bytes + flush.bytes).min(self.flush_limit.bytes as usize);
+        Some(GrowthWait { expected_bytes, longest })
+    }
+
+    fn add_to_period(&mut self, flush: &FlushObservation, now: Duration) {
+        let estimate = self.estimate();
+        let pause = now.saturating_sub(self.flushed_at + flush.time.total());
+        if pause > estimate.rate_time() && !self.holds_producers_back(now) {
+            self.choice.record_pause();
+            self.period = Period::default();
+            return;
+        }
+
+        let delays = if flush.synced.new > 0 { SYNC_DELAYS } else { 1 };
+        self.period.length += pause + flush.time.total();
+        self.period.producers_waited += self.wait_of_producers(flush, pause, now);
+        self.period.busy += flush.time.disk.saturating_sub(delays * estimate.delay);
+        self.period.flushed_bytes += flush.bytes as u64;
+        self.period.journalled_bytes += (flush.bytes - flush.synced.new) as u64;
+        self.period.rewritten_bytes += flush.synced.backlog;
+    }
+
+    /// Returns how much of a flush, and of the pause before it, producers have spent waiting for the disk.
+    fn wait_of_producers(&self, flush: &FlushObservation, pause: Duration, now: Duration) -> Duration {
+        let took = flush.time.total();
+        if self.holds_producers_back(now) {
+            return pause + took;
+        }
+        // Flushes may be slow for other reasons. Low-priority work is throttled first, once write-back lags.
+        let has_other_cause = flush.time.processor > flush.time.disk || self.has_unthrottled_work(now);
+        if has_other_cause && !self.is_saturated() {
+            return Duration::ZERO;
+        }
+
+        let is_long = flush.time.disk >= self.estimate().flush_time();
+        let is_awaited = is_long || flush.has_silenced_producers() || self.is_write_back_lagging;
+        // The pause counts as far as it can be the flush's wait to grow.
+        if is_awaited && self.is_large(flush) { pause.min(took) + took } else { Duration::ZERO }
+    }
+
+    /// Whether a flush has enough bytes to show the limit of the disk.
+    fn is_large(&self, flush: &FlushObservation) -> bool {
+        flush.bytes >= LARGE_FLUSH_FACTOR * self.sizes.segment_sync_bytes
+    }
+}
+
+impl FlushTime {
+    fn total(self) -> Duration {
+        self.disk + self.processor
+    }
+}
+
+impl FlushObservation {
+    /// Whether it is one write, to whose time its bytes add next to nothing.
+    fn is_small(&self) -> bool {
+        (1..=OPERATION_BYTES).contains(&(self.bytes as u64)) && self.synced.new == 0
+    }
+
+    /// A load that the disk can bear keeps arriving during a flush. Producers that wait for it fall silent.
+    fn has_silenced_producers(&self) -> bool {
+        self.silence >= self.time.total() / 3
     }
 }
 
 impl FlushPlan {
-    /// Returns the plan for each log, given its new bytes. `dirty_bytes_of` gets the position of a log, and is only called for
-    /// large ones.
-    pub fn routes(&self, logs: &[usize], dirty_bytes_of: impl Fn(usize) -> u64) -> Vec<LogPlan> {
-        let least_bytes = self.rule.least_synced_bytes(logs.iter().copied());
+    /// Returns the plan for each log, given its new bytes, and what the syncs will write. `dirty_bytes_of` gets the position of
+    /// a log, and is only called for large ones.
+    pub fn routes(&self, logs: &[usize], dirty_bytes_of: impl Fn(usize) -> u64) -> (Vec<LogPlan>, SyncedBytes) {
+        let least_bytes = self.least_synced_bytes(logs.iter().copied());
         let mut plans = vec![LogPlan::Journal; logs.len()];
-        let mut total_backlog = 0;
-        for (position, bytes) in logs.iter().enumerate().filter(|(_, bytes)| **bytes >= least_bytes) {
-            // The new bytes and as many again cost no more than a copy in the journal.
-            let backlog = dirty_bytes_of(position).saturating_sub(2 * *bytes as u64);
-            if total_backlog + backlog <= self.most_backlog {
-                total_backlog += backlog;
+        let mut synced = SyncedBytes::default();
+        let mut total_excess = 0;
+        for (position, &bytes) in logs.iter().enumerate().filter(|(_, bytes)| **bytes >= least_bytes) {
+            let backlog = dirty_bytes_of(position).saturating_sub(bytes as u64);
+            // As much backlog as the log has new bytes costs no more than their copy in the journal.
+            let excess = backlog.saturating_sub(bytes as u64);
+            if total_excess + excess <= self.most_backlog {
+                total_excess += excess;
+                synced.new += bytes;
+                synced.backlog += backlog;
                 plans[position] = LogPlan::Sync;
-            } else if backlog > self.most_backlog {
+            } else if excess > self.most_backlog {
                 plans[position] = LogPlan::JournalAndSyncSoon;
             }
         }
-        plans
+        (plans, synced)
     }
 
-    /// Whether small logs may get a flush of their own, ahead of this one.
-    pub fn lets_small_logs_ahead(&self) -> bool {
-        self.rule.is_disk_the_limit()
+    /// Whether the disk is saturated, and the write path is that of syncs.
+    pub fn is_syncing(&self) -> bool {
+        self.path == Some(WritePath::Sync)
     }
 
-    /// Returns the size below which a log goes ahead, given the new bytes of each log. `None` if the syncs are short.
+    /// Returns the size below which a log gets a flush of its own ahead of this one, given the new bytes of each log. `None` if
+    /// the syncs are short.
     pub fn small_log_limit(&self, logs: impl Iterator<Item = usize> + Clone) -> Option<usize> {
-        let least_bytes = self.rule.least_synced_bytes(logs.clone());
-        let synced_bytes = logs.filter(|bytes| *bytes >= least_bytes).sum();
-        self.rule.small_log_limit(synced_bytes)
+        let least_bytes = self.least_synced_bytes(logs.clone());
+        let synced_bytes: usize = logs.filter(|bytes| *bytes >= least_bytes).sum();
+        let has_long_syncs = synced_bytes >= LARGE_FLUSH_FACTOR * self.least_segment_sync_bytes;
+        has_long_syncs.then_some(self.least_segment_sync_bytes)
+    }
+
+    /// Returns from how many new bytes on a log is synced.
+    fn least_synced_bytes(&self, logs: impl Iterator<Item = usize>) -> usize {
+        match self.path {
+            Some(WritePath::Journal) => LARGEST_FLUSH_BYTES as usize,
+            Some(WritePath::Sync) if self.are_large_on_average(logs) => self.least_segment_sync_bytes,
+            _ => SEGMENT_SYNC_BYTES,
+        }
+    }
+
+    fn are_large_on_average(&self, logs: impl Iterator<Item = usize>) -> bool {
+        let mut count = 0;
+        let mut total = 0;
+        for bytes in logs.filter(|bytes| *bytes >= self.least_segment_sync_bytes) {
+            count += 1;
+            total += bytes;
+        }
+        total >= count * AVERAGE_FACTOR * self.least_segment_sync_bytes
     }
 }
 

@@ -11,7 +11,7 @@ const MOST_COUNTED_LOGS: usize = 100;
 const LEAST_BYTES: u64 = 256 << 10;
 const FIRST_BYTES: u64 = 1 << 20;
 /// Two such flushes leave room for small producers, below the limit at which all wait.
-const MOST_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
+pub(super) const LARGEST_FLUSH_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 
 #[derive(Debug)]
 pub(super) struct FlushLimit {
@@ -34,7 +34,7 @@ impl FlushLimit {
         let used = bytes.min(self.bytes);
         let fitting = used as f64 * goal.div_duration_f64(took);
         let fitting = (fitting as u64).min(2 * used);
-        self.bytes = self.bytes.midpoint(fitting).clamp(LEAST_BYTES, MOST_BYTES);
+        self.bytes = self.bytes.midpoint(fitting).clamp(LEAST_BYTES, LARGEST_FLUSH_BYTES);
     }
 }
 

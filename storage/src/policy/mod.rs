@@ -10,22 +10,27 @@ mod background;
 mod estimate;
 mod flush;
 mod flush_limit;
-mod flush_rule;
+mod period;
 mod share;
 mod work;
 mod write_back;
+mod write_path;
+
+use std::time::Duration;
 
 pub use self::admission::Round;
 use self::background::Background;
 pub(crate) use self::background::PIECES;
 pub use self::estimate::DiskEstimate;
 use self::estimate::DiskMeter;
-pub use self::flush::{FlushObservation, FlushPlan, FlushTime, GrowthWait, LogPlan};
+pub use self::flush::{FlushObservation, FlushPlan, FlushTime, GrowthWait, LogPlan, SyncedBytes};
 use self::flush_limit::FlushLimit;
-use self::flush_rule::FlushRule;
+use self::period::Period;
 pub use self::share::Share;
 pub use self::work::{DiskWork, WorkLines};
 pub use self::write_back::WriteBackPlan;
+use self::write_path::PathChoice;
+pub use self::write_path::WritePath;
 use crate::limits::{LEAST_SEGMENT_SYNC_BYTES, LEAST_WINDOW_BYTES};
 
 /// The state of the policy for one disk.
@@ -33,7 +38,12 @@ use crate::limits::{LEAST_SEGMENT_SYNC_BYTES, LEAST_WINDOW_BYTES};
 pub struct DiskPolicy {
     sizes: LeastSizes,
     meter: DiskMeter,
-    rule: FlushRule,
+    choice: PathChoice,
+    period: Period,
+    /// When the last flush was recorded.
+    flushed_at: Duration,
+    /// Write-back needs more of the disk than its turns give it.
+    is_write_back_lagging: bool,
     flush_limit: FlushLimit,
     /// Among how many producers the last round was divided.
     sharers: u64,
@@ -55,11 +65,19 @@ impl DiskPolicy {
         Self {
             sizes,
             meter: DiskMeter::default(),
-            rule: FlushRule::new(sizes.segment_sync_bytes),
+            choice: PathChoice::new(),
+            period: Period::default(),
+            flushed_at: Duration::ZERO,
+            is_write_back_lagging: false,
             flush_limit: FlushLimit::new(),
             sharers: 1,
             background: Background::default(),
         }
+    }
+
+    /// Fixes the write path for a saturated disk.
+    pub fn force(&mut self, path: WritePath) {
+        self.choice.forced = Some(path);
     }
 
     /// Returns the delay and the rate of the disk.

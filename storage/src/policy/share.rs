@@ -21,7 +21,7 @@ impl Share {
     }
 
     /// Whether the producer may append this many bytes.
-    pub fn covers(&self, bytes: usize) -> bool {
+    pub(super) fn covers(&self, bytes: usize) -> bool {
         self.bytes >= bytes as u64
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::DiskPolicy;
 use super::background::PIECES;
 use crate::limits::{
-    BEHIND_PIECES, DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, RANGES_PER_PIECE, SEGMENT_SYNC_BYTES, URGENT_PIECES,
+    DIRTY_PIECES, LAGGING_PIECES, OPERATION_BYTES, RANGES_PER_PIECE, SEGMENT_SYNC_BYTES, URGENT_PIECES,
 };
 
 /// Which dirty bytes to write back.
@@ -19,10 +19,11 @@ pub struct WriteBackPlan {
 
 impl DiskPolicy {
     /// Plans a step of write-back. Unflushed bytes may stay dirty, because their flush may sync them.
-    pub fn plan_write_back(&self, unflushed_bytes: u64, is_disk_the_limit: bool) -> WriteBackPlan {
+    pub fn plan_write_back(&self, unflushed_bytes: u64) -> WriteBackPlan {
         let piece_bytes = self.paced_piece_bytes();
         // A disk at its limit has no operations to spare for short ranges.
-        let least_bytes = if is_disk_the_limit { SEGMENT_SYNC_BYTES as u64 } else { OPERATION_BYTES };
+        let least_bytes =
+            if unflushed_bytes > 0 && self.is_saturated() { SEGMENT_SYNC_BYTES as u64 } else { OPERATION_BYTES };
         WriteBackPlan {
             allowed_bytes: unflushed_bytes + DIRTY_PIECES * piece_bytes,
             least_log_bytes: least_bytes.clamp(piece_bytes / RANGES_PER_PIECE, piece_bytes),
@@ -32,13 +33,8 @@ impl DiskPolicy {
     /// Notes by how much the dirty bytes exceed those that the plan allows.
     pub fn record_write_back_backlog(&mut self, bytes: u64) {
         let piece_bytes = self.paced_piece_bytes();
-        self.background.is_write_back_behind = bytes > BEHIND_PIECES * piece_bytes;
-        self.background.is_write_back_lagging = bytes > LAGGING_PIECES * piece_bytes;
-    }
-
-    /// Whether bytes become dirty faster than write-back gets them to the device.
-    pub fn is_write_back_behind(&self) -> bool {
-        self.background.is_write_back_behind
+        self.is_write_back_lagging = bytes > LAGGING_PIECES * piece_bytes;
+        self.period.has_write_back_lagged |= self.is_write_back_lagging;
     }
 
     /// Returns the size of the next piece of write-back. It outgrows those of other work as the unsynced bytes near their limit.
@@ -47,8 +43,13 @@ impl DiskPolicy {
         pieces.min(URGENT_PIECES) * self.piece_bytes(now)
     }
 
+    /// Returns the dirty bytes above which write-back lags.
+    pub(super) fn lagging_bytes(&self) -> u64 {
+        (DIRTY_PIECES + LAGGING_PIECES) * self.paced_piece_bytes()
+    }
+
     /// Returns the size that a piece has beside flushes.
-    fn paced_piece_bytes(&self) -> u64 {
+    pub(super) fn paced_piece_bytes(&self) -> u64 {
         self.window_of(self.estimate().window_time()) / PIECES
     }
 }

@@ -8,7 +8,6 @@ use highwater_protocol::ids::Index;
 use super::Store;
 use crate::error::StorageError;
 use crate::journal::record::{Change, Checkpoint, LogChanges, LogId};
-use crate::limits::OPERATION_BYTES;
 use crate::log::LogHandle;
 
 /// How the entries of a log become durable.
@@ -58,10 +57,6 @@ impl Store {
             if record.is_empty() && !self.has_deferred() {
                 return Ok(());
             }
-            let queue = self.journal_queue();
-            if beside.is_empty() && is_small(&record) && !queue.is_busy() {
-                return queue.measure_delay(|| self.write_journal(&record));
-            }
             self.write_journal(&record)
         });
         written?;
@@ -95,7 +90,11 @@ impl Store {
         if queue.is_busy() {
             self.write_journal(&[])?;
         }
-        queue.measure_delay(|| self.write_journal(&[]))
+        let began = queue.scheduler.now();
+        self.write_journal(&[])?;
+        let now = queue.scheduler.now();
+        queue.policy().record_delay(now - began, now);
+        Ok(())
     }
 
     /// Syncs the logs that must not wait, and adds their checkpoints. Those that fail lose their changes, and are returned.
@@ -151,17 +150,6 @@ fn lacks_checkpoint(log: &LogHandle) -> bool {
         return false;
     }
     log.checkpointed_index() == Index(0)
-}
-
-/// Whether the bytes of a record add next to nothing to the time of its write.
-fn is_small(record: &[LogChanges]) -> bool {
-    let mut bytes = 0;
-    for change in record.iter().flat_map(|changed| &changed.changes) {
-        if let Change::Append(run) = change {
-            bytes += run.length();
-        }
-    }
-    bytes as u64 <= OPERATION_BYTES
 }
 
 fn handles(logs: &[LogFlush], route: Route) -> Vec<LogHandle> {

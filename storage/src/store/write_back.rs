@@ -33,9 +33,7 @@ struct Piece {
 impl Store {
     /// Writes back some of the logs with the most dirty bytes, if the policy allows fewer. Returns whether it has written anything.
     pub fn write_back(&self, unflushed_bytes: u64) -> bool {
-        // The policy learns nothing while there are no flushes.
-        let is_disk_the_limit = unflushed_bytes > 0 && self.journal_queue().policy().is_disk_the_limit();
-        let plan = self.disk_queue().policy().plan_write_back(unflushed_bytes, is_disk_the_limit);
+        let plan = self.disk_queue().policy().plan_write_back(unflushed_bytes);
         let mut logs = Vec::new();
         if self.unsynced_bytes() > plan.allowed_bytes {
             logs = self.dirty_logs(plan.least_log_bytes);

@@ -37,6 +37,18 @@ impl Chance {
         from.get(self.0.index(from.len()))
     }
 
+    /// Returns one of several values. There must be at least one.
+    pub fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
+        *self.pick(choices).expect("there is a choice")
+    }
+
+    /// Returns a number from `low` to `high`. Each order of magnitude is equally likely.
+    pub fn log_uniform(&mut self, low: u64, high: u64) -> u64 {
+        let exponent = self.below(1001) as f64 / 1000.0;
+        let factor = (high as f64 / low as f64).powf(exponent);
+        (low as f64 * factor).round() as u64
+    }
+
     /// Creates an independent generator.
     pub fn fork(&mut self) -> Self {
         Self(Random(self.draw()))

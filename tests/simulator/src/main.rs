@@ -1,14 +1,15 @@
 //! `highwater-sim`: runs seeds on all cores and prints the results.
 
+use std::fmt::Debug;
 use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Parser;
 use highwater_simulator::parallel::parallel;
 use highwater_simulator::run::Run;
-use highwater_simulator::sweep::{Draw, broken_laws};
 use highwater_simulator::totals::Totals;
 use highwater_simulator::virtual_time::VirtualTime;
+use highwater_simulator::{disk, sweep};
 
 /// One in this many seeds is run twice, and must give the same run.
 const TWICE: u64 = 20;
@@ -25,6 +26,9 @@ struct Arguments {
     /// Draw a cluster and a load from each seed, and check the laws Calm and Recovery.
     #[arg(long, conflicts_with_all = ["seconds", "nodes"])]
     sweep: bool,
+    /// Draw volumes and a load from each seed, and check the laws of the disk policy.
+    #[arg(long, conflicts_with_all = ["seconds", "nodes", "sweep"])]
+    disk: bool,
     /// Simulated seconds per seed.
     #[arg(long, default_value_t = 600)]
     seconds: u64,
@@ -63,7 +67,10 @@ fn main() -> ExitCode {
 fn succeeds(arguments: &Arguments) -> bool {
     let &Arguments { seed, seeds, seconds, nodes, .. } = arguments;
     if arguments.sweep {
-        return sweep(seed..seed + seeds);
+        return check_draws(seed..seed + seeds, sweep::Draw::of, sweep::broken_laws);
+    }
+    if arguments.disk {
+        return check_draws(seed..seed + seeds, disk::Draw::of, disk::broken_laws);
     }
 
     let run = Run { nodes, seconds };
@@ -77,16 +84,20 @@ fn succeeds(arguments: &Arguments) -> bool {
 }
 
 /// Runs the draw of every seed. Returns whether all of them keep the laws.
-fn sweep(seeds: std::ops::Range<u64>) -> bool {
+fn check_draws<D: Debug>(
+    seeds: std::ops::Range<u64>,
+    draw_of: fn(u64) -> D,
+    broken_laws: fn(&D) -> Vec<String>,
+) -> bool {
     let draws = seeds.end - seeds.start;
     let mut failed = 0;
     let run = |seed: u64| {
         let begun = Instant::now();
-        let broken = broken_laws(&Draw::of(seed));
+        let broken = broken_laws(&draw_of(seed));
         (seed, broken, begun.elapsed())
     };
     parallel(seeds, run, |(seed, broken, took)| {
-        println!("{:.2} s: {:?}", took.as_secs_f64(), Draw::of(seed));
+        println!("{:.2} s: {:?}", took.as_secs_f64(), draw_of(seed));
         for problem in &broken {
             println!("seed {seed}: VIOLATION: {problem}");
         }

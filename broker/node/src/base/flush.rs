@@ -12,7 +12,7 @@ use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, LogId};
 use highwater_storage::limits::{SILENCE_BYTES, UNFLUSHED_BYTES};
 use highwater_storage::log::LogHandle;
-use highwater_storage::policy::{FlushObservation, FlushTime, GrowthWait, LogPlan};
+use highwater_storage::policy::{FlushObservation, FlushTime, GrowthWait, LogPlan, SyncedBytes};
 use highwater_storage::scheduler::Scheduler;
 use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
@@ -74,6 +74,7 @@ pub struct FlushReport {
     pub bytes: usize,
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
+    synced: SyncedBytes,
     silence: Duration,
     /// The bytes that were queued at its end.
     waiting_bytes: usize,
@@ -227,7 +228,7 @@ impl FlushQueue {
         let writes = taken.len();
         let mut logs = group_by_log(taken);
         let priority = store.journal_queue().begin_flush();
-        self.choose_routes(store, &mut logs);
+        let synced = self.choose_routes(store, &mut logs);
         let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
@@ -242,6 +243,7 @@ impl FlushQueue {
             logs: waiting.len(),
             bytes,
             segments_synced,
+            synced,
             silence,
             waiting_bytes: counted - bytes,
         };
@@ -264,7 +266,7 @@ impl FlushQueue {
     /// Takes all requests of a log or none, so that its changes keep their order.
     fn take_small_logs(&self, store: &Store) -> Vec<FlushRequest> {
         let plan = store.journal_queue().policy().plan_flush(self.scheduler.now());
-        if !plan.lets_small_logs_ahead() || store.has_journal_apart() {
+        if !plan.is_syncing() {
             return Vec::new();
         }
 
@@ -282,26 +284,25 @@ impl FlushQueue {
         let flush = FlushObservation {
             bytes: report.bytes,
             logs: report.logs,
-            has_syncs: report.segments_synced > 0,
+            synced: report.synced,
             time,
             silence: report.silence,
             waiting_bytes: report.waiting_bytes,
-            is_write_back_behind: store.disk_queue().policy().is_write_back_behind(),
         };
         store.journal_queue().policy().record_flush(flush, self.scheduler.now())
     }
 
-    /// Has those logs of a flush synced for which the policy plans it.
-    fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) {
+    /// Has those logs of a flush synced for which the policy plans it, and returns what their syncs will write.
+    fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) -> SyncedBytes {
         // Each of the two disks gets the bytes once anyway, and the journal answers sooner.
         if store.has_journal_apart() {
-            return;
+            return SyncedBytes::default();
         }
 
         let plan = store.journal_queue().policy().plan_flush(self.scheduler.now());
         let undecided: Vec<_> = logs.iter_mut().filter(|log| log.flush.route == Route::Journal).collect();
         let sizes: Vec<_> = undecided.iter().map(|log| log.bytes).collect();
-        let routes = plan.routes(&sizes, |position| undecided[position].flush.log.dirty_bytes());
+        let (routes, synced) = plan.routes(&sizes, |position| undecided[position].flush.log.dirty_bytes());
         for (log, route) in undecided.into_iter().zip(routes) {
             match route {
                 LogPlan::Journal => {}
@@ -309,6 +310,7 @@ impl FlushQueue {
                 LogPlan::JournalAndSyncSoon => store.sync_soon(log.flush.log.clone()),
             }
         }
+        synced
     }
 }
 

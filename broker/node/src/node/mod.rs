@@ -438,12 +438,6 @@ impl Node {
         self.context.flush.bytes()
     }
 
-    /// Whether the recent flushes show that producers want more than the disk can do.
-    pub fn is_disk_the_limit(&self) -> bool {
-        // The policy learns nothing while there are no flushes.
-        self.unflushed_bytes() > 0 && self.store.journal_queue().policy().is_disk_the_limit()
-    }
-
     /// All bytes that were ever queued for a flush.
     pub fn appended_bytes(&self) -> u64 {
         self.context.flush.appended_bytes()

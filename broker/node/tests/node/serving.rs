@@ -323,7 +323,7 @@ fn a_look_at_a_replica_swallows_no_flush() {
 fn under_a_flood_a_small_write_is_durable_before_the_large_ones_of_its_flush() {
     let mut bench = Bench::new(17);
     let (large, small) = (bench.topic("large", &[]), bench.topic("small", &[]));
-    for _ in 0..3 {
+    for _ in 0..4 {
         drop(bench.send(large, &Sent::big("a", 300_000)));
         let report = bench.node.flush(&mut bench.outbox).expect("flushes").expect("has entries");
         let time = highwater_storage::policy::FlushTime { disk: Duration::from_millis(50), processor: Duration::ZERO };

@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use highwater_node::Node;
+use highwater_storage::policy::Round;
 pub use highwater_storage::policy::Share;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use super::notifiers::Notifiers;
@@ -19,15 +20,20 @@ pub struct Admission {
     node: Arc<Node>,
     notifiers: Arc<Notifiers>,
     pub workers: Arc<Workers>,
-    round: AtomicU64,
-    /// The node's count of appended bytes at which the next flush is full.
-    full_at: AtomicU64,
-    share_bytes: AtomicU64,
+    round: RwLock<RunningRound>,
     /// The producers that have come in this round.
     producers: AtomicU64,
     has_changed: Notify,
     waiting: AtomicUsize,
     waited: Mutex<Duration>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct RunningRound {
+    number: u64,
+    plan: Round,
+    /// The node's count of appended bytes when it began.
+    appended_before: u64,
 }
 
 /// Counts a producer as waiting until it is dropped, also when its future is cancelled.
@@ -42,9 +48,7 @@ impl Admission {
             node,
             notifiers,
             workers,
-            round: AtomicU64::new(0),
-            full_at: AtomicU64::new(0),
-            share_bytes: AtomicU64::new(0),
+            round: RwLock::default(),
             producers: AtomicU64::new(0),
             has_changed: Notify::new(),
             waiting: AtomicUsize::new(0),
@@ -61,13 +65,15 @@ impl Admission {
             return true;
         }
 
-        let round = self.round.load(Ordering::Acquire);
-        if share.renew(round, self.share_bytes.load(Ordering::Relaxed)) {
+        let round = *self.round.read();
+        if share.renew(round.number, round.plan.share_bytes) {
             self.producers.fetch_add(1, Ordering::Relaxed);
         }
 
         let is_closed = self.node.is_congested() || self.workers.are_exhausted();
-        let must_wait = is_closed || (!share.covers(bytes) && self.is_full());
+        let appended_bytes = self.node.appended_bytes().saturating_sub(round.appended_before);
+        let nears_limit = self.node.store().nears_unsynced_limit();
+        let must_wait = is_closed || !round.plan.admits(share, bytes, appended_bytes, nears_limit);
         if must_wait {
             share.save_for(bytes);
         }
@@ -87,21 +93,15 @@ impl Admission {
         }
     }
 
-    /// Whether only shares are left.
-    fn is_full(&self) -> bool {
-        self.node.appended_bytes() >= self.full_at.load(Ordering::Relaxed) || self.node.store().nears_unsynced_limit()
-    }
-
     /// Lets producers fill the next flush. Call it when a flush begins.
     pub fn begin_round(&self) {
         let store = self.node.store();
-        // The lock also keeps two callers from mixing their rounds.
-        let mut policy = store.journal_queue().policy();
-        let round = policy.plan_round(self.producers.swap(0, Ordering::Relaxed), store.nears_unsynced_limit());
-        self.share_bytes.store(round.share_bytes, Ordering::Relaxed);
-        self.full_at.store(self.node.appended_bytes() + round.flush_bytes, Ordering::Relaxed);
-        self.round.fetch_add(1, Ordering::Release);
-        drop(policy);
+        let producers = self.producers.swap(0, Ordering::Relaxed);
+        let plan = store.journal_queue().plan_round(producers, store.nears_unsynced_limit());
+
+        let mut round = self.round.write();
+        *round = RunningRound { number: round.number + 1, plan, appended_before: self.node.appended_bytes() };
+        drop(round);
 
         self.has_changed.notify_waiters();
     }

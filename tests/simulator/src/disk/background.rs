@@ -70,7 +70,7 @@ async fn in_turn(node: &Node<'_>, work: DiskWork, bytes: u64, piece: impl Future
 
     let began = node.now();
     piece.await;
-    node.policy().end_piece(bytes, node.now() - began, node.now());
+    node.policy().end_piece(work, bytes, node.now() - began, node.now());
     node.executor.notify(&node.turn_ended);
 }
 
@@ -88,8 +88,7 @@ async fn write_back_step(node: &Node<'_>) -> bool {
 fn logs_to_write_back(node: &Node<'_>) -> Vec<usize> {
     let state = node.state();
     let mut policy = node.policy();
-    let is_disk_the_limit = state.unflushed_bytes > 0 && policy.is_disk_the_limit();
-    let plan = policy.plan_write_back(state.unflushed_bytes as u64, is_disk_the_limit);
+    let plan = policy.plan_write_back(state.unflushed_bytes as u64);
     let dirty_bytes_of = |log: &usize| state.logs[*log].dirty_bytes;
     let mut logs: Vec<usize> =
         (0..state.logs.len()).filter(|log| dirty_bytes_of(log) >= plan.least_log_bytes).collect();

@@ -7,6 +7,7 @@ use highwater_storage::policy::Share;
 
 use super::node::{Node, Request};
 use super::volume::time_of;
+use crate::chance::Chance;
 
 /// The processor time of a request in its client and on its connection, without its batches.
 const REQUEST_COST: Duration = Duration::from_micros(40);
@@ -15,6 +16,9 @@ const BATCH_COST: Duration = Duration::from_micros(10);
 const BYTES_PER_PROCESSOR_SECOND: u64 = 1_500_000_000;
 /// From the end of a flush until a client has its response.
 const RESPONSE_TIME: Duration = Duration::from_micros(100);
+
+/// A producer continues with a random partition once in this many requests.
+const REQUESTS_PER_JUMP: u64 = 16;
 
 const SMALL_RECORD_BYTES: usize = 200;
 const SMALL_RECORD_INTERVAL: Duration = Duration::from_millis(50);
@@ -36,17 +40,24 @@ pub struct Load {
 
 /// Sends requests at its part of `rate`, in bytes per second. Without a rate, it sends as many as it can.
 pub(super) async fn produce(node: &Node<'_>, load: Load, client: usize, rate: &Cell<Option<u64>>) {
-    let mut partitions = (0..load.partitions).cycle().skip(client * load.partitions / load.producers);
+    let mut chance = Chance::new(client as u64);
+    let mut next_partition = client * load.partitions / load.producers;
     let mut share = Share::default();
     let mut due = node.now();
     loop {
         while node.state().open_requests[client] >= load.in_flight {
             node.executor.wait(&node.answered[client]).await;
-            node.executor.sleep(RESPONSE_TIME).await;
+            node.executor.sleep(RESPONSE_TIME * chance.between(50, 150) as u32 / 100).await;
         }
 
-        let request =
-            Request { client, logs: partitions.by_ref().take(load.batches).collect(), batch_bytes: load.batch_bytes };
+        // Real producers do not run in lockstep.
+        if chance.below(REQUESTS_PER_JUMP) == 0 {
+            next_partition += chance.below(load.partitions as u64) as usize;
+        }
+        let logs = (next_partition..next_partition + load.batches).map(|number| number % load.partitions).collect();
+        next_partition += load.batches;
+
+        let request = Request { client, logs, batch_bytes: load.batch_bytes };
         if let Some(rate) = rate.get() {
             // A producer catches up for at most a second.
             due = due.max(node.now().saturating_sub(Duration::from_secs(1)));
@@ -72,13 +83,13 @@ pub(super) async fn write_small_records(node: &Node<'_>, load: Load, latencies: 
 }
 
 async fn send(node: &Node<'_>, request: Request, share: &mut Share) {
+    let time_of_bytes = time_of(request.bytes() as u64, BYTES_PER_PROCESSOR_SECOND);
+    node.compute(REQUEST_COST + BATCH_COST * request.logs.len() as u32 + time_of_bytes).await;
+
     while !is_admitted(node, share, request.bytes()) {
         node.executor.wait(&node.admission_changed).await;
     }
     share.spend(request.bytes());
-
-    let time_of_bytes = time_of(request.bytes() as u64, BYTES_PER_PROCESSOR_SECOND);
-    node.compute(REQUEST_COST + BATCH_COST * request.logs.len() as u32 + time_of_bytes).await;
     node.append(request);
 }
 
@@ -89,7 +100,9 @@ fn is_admitted(node: &Node<'_>, share: &mut Share, bytes: usize) -> bool {
         state.round_producers += 1;
     }
 
-    let must_wait = state.is_closed() || (!share.covers(bytes) && state.is_full());
+    let appended_bytes = state.appended_bytes - state.appended_before_round;
+    let must_wait =
+        state.is_closed() || !state.round.admits(share, bytes, appended_bytes, state.nears_unsynced_limit());
     if must_wait {
         share.save_for(bytes);
     }

@@ -75,5 +75,9 @@ impl<'a> FileSystem<'a> {
             self.commit_ends.set(self.start_overwrite(bytes));
             self.executor.sleep_until(self.commit_ends.get()).await;
         }
+
+        // Each sync ends with a request to flush the volume's cache, which costs an operation and no latency.
+        let done = self.volume.borrow_mut().spend_operations(ranges.len() as u64, self.executor.now());
+        self.executor.sleep_until(done).await;
     }
 }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use highwater_storage::limits::OPERATION_BYTES;
-use highwater_storage::policy::{FlushObservation, FlushTime, GrowthWait, LogPlan};
+use highwater_storage::policy::{FlushObservation, FlushTime, GrowthWait, LogPlan, SyncedBytes};
 
 use super::node::{Node, Request};
 use super::volume::time_of;
@@ -29,8 +28,10 @@ pub(super) async fn run(node: &Node<'_>) {
         while node.state().queued_logs.is_empty() {
             node.executor.wait(&node.appended).await;
         }
-        if let Some(limit) = small_log_limit(node) {
-            flush(node, take(node, limit)).await;
+        if let Some(limit) = small_log_limit(node)
+            && let Some(observation) = flush(node, take(node, limit)).await
+        {
+            node.policy().record_flush(observation, node.now());
         }
 
         node.begin_round();
@@ -38,7 +39,7 @@ pub(super) async fn run(node: &Node<'_>) {
         let growth_wait = node.policy().record_flush(observation, node.now());
         node.wake_producers();
 
-        let is_syncing = node.policy().plan_flush(node.now()).lets_small_logs_ahead();
+        let is_syncing = node.policy().plan_flush(node.now()).is_syncing();
         node.state().totals.path_changes += u64::from(is_syncing != was_syncing);
         was_syncing = is_syncing;
 
@@ -51,7 +52,7 @@ pub(super) async fn run(node: &Node<'_>) {
 
 fn small_log_limit(node: &Node<'_>) -> Option<usize> {
     let plan = node.policy().plan_flush(node.now());
-    if !plan.lets_small_logs_ahead() {
+    if !plan.is_syncing() {
         return None;
     }
     let state = node.state();
@@ -72,7 +73,11 @@ fn take(node: &Node<'_>, limit: usize) -> Flush {
 async fn flush(node: &Node<'_>, flush: Flush) -> Option<FlushObservation> {
     let began = node.now();
     node.policy().begin_flush();
-    let (synced_logs, journalled_bytes) = follow_plan(node, &flush);
+    let bytes: usize = flush.sizes.iter().sum();
+    let (synced_logs, synced) = follow_plan(node, &flush);
+    let journalled_bytes = (bytes - synced.new) as u64;
+    node.state().journal.append(journalled_bytes);
+
     let processor =
         FLUSH_COST + SYNC_COST * synced_logs.len() as u32 + time_of(journalled_bytes, COPIED_BYTES_PER_SECOND);
     if !flush.logs.is_empty() {
@@ -82,7 +87,6 @@ async fn flush(node: &Node<'_>, flush: Flush) -> Option<FlushObservation> {
     node.executor.notify(&node.turn_ended);
 
     let mut state = node.state();
-    let bytes = flush.sizes.iter().sum();
     state.unflushed_bytes -= bytes;
     state.totals.acknowledged_bytes += bytes as u64;
     for request in &flush.requests {
@@ -93,23 +97,21 @@ async fn flush(node: &Node<'_>, flush: Flush) -> Option<FlushObservation> {
     (bytes > 0).then(|| FlushObservation {
         bytes,
         logs: flush.logs.len(),
-        has_syncs: !synced_logs.is_empty(),
+        synced,
         time: FlushTime { disk: node.now() - began - processor, processor },
         silence: node.now() - state.silent_since,
         waiting_bytes: state.unflushed_bytes,
-        is_write_back_behind: node.policy().is_write_back_behind(),
     })
 }
 
-/// Returns the logs to sync, and the bytes for the journal.
-fn follow_plan(node: &Node<'_>, flush: &Flush) -> (Vec<usize>, u64) {
+/// Returns the logs to sync, and their bytes.
+fn follow_plan(node: &Node<'_>, flush: &Flush) -> (Vec<usize>, SyncedBytes) {
     let state = &mut *node.state();
     let plan = node.policy().plan_flush(node.now());
-    let routes = plan.routes(&flush.sizes, |position| state.logs[flush.logs[position]].dirty_bytes);
+    let (routes, synced) = plan.routes(&flush.sizes, |position| state.logs[flush.logs[position]].dirty_bytes);
 
     let mut synced_logs = Vec::new();
-    let mut journalled_bytes = 0;
-    for ((log, bytes), route) in flush.logs.iter().zip(&flush.sizes).zip(routes) {
+    for (log, route) in flush.logs.iter().zip(routes) {
         if route == LogPlan::Sync {
             synced_logs.push(*log);
             continue;
@@ -117,26 +119,19 @@ fn follow_plan(node: &Node<'_>, flush: &Flush) -> (Vec<usize>, u64) {
         if route == LogPlan::JournalAndSyncSoon {
             state.logs_to_sync_soon.push(*log);
         }
-        journalled_bytes += *bytes as u64;
         state.logs[*log].needs_journal_file.get_or_insert(state.journal.current_file());
     }
-    state.journal.append(journalled_bytes);
-    (synced_logs, journalled_bytes)
+    (synced_logs, synced)
 }
 
 /// Writes the journal record while the segments are synced.
 async fn write(node: &Node<'_>, synced_logs: &[usize], journalled_bytes: u64, processor: Duration) {
-    let began = node.now();
-    let shows_delay = synced_logs.is_empty() && journalled_bytes <= OPERATION_BYTES && !node.policy().is_busy();
     let ranges = node.state().begin_sync(synced_logs);
     node.executor.sleep(processor).await;
 
     let record_written = node.files.start_overwrite(journalled_bytes);
     node.files.sync(&ranges).await;
     node.executor.sleep_until(record_written).await;
-    if shows_delay {
-        node.policy().record_delay(node.now() - began, node.now());
-    }
 }
 
 /// Has the steps of `Store::renew_delay`.

@@ -5,13 +5,17 @@
 
 mod background;
 mod clients;
+mod draw;
 mod executor;
 mod file_system;
 mod flusher;
+mod laws;
 mod node;
 mod scenario;
 mod volume;
 
 pub use self::clients::Load;
+pub use self::draw::Draw;
+pub use self::laws::broken_laws;
 pub use self::scenario::{Measurement, Phase, Scenario};
 pub use self::volume::VolumeLimits;

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
 
-use highwater_storage::limits::{FREE_JOURNAL_FILES, FULL_JOURNAL_FILES, SILENCE_BYTES, UNFLUSHED_BYTES};
+use highwater_storage::limits::{FULL_JOURNAL_FILES, SILENCE_BYTES, UNFLUSHED_BYTES};
 use highwater_storage::policy::{DiskPolicy, DiskWork, Round, WorkLines};
 
 use super::executor::{Executor, Signal};
@@ -44,8 +44,8 @@ pub(super) struct State {
     pub(super) round: Round,
     pub(super) round_number: u64,
     pub(super) round_producers: u64,
-    /// The count of appended bytes at which the next flush is full.
-    pub(super) full_at: u64,
+    /// The count of appended bytes when the round began.
+    pub(super) appended_before_round: u64,
     pub(super) journal: Journal,
     pub(super) lines: WorkLines<DiskWork>,
     pub(super) logs_to_sync_soon: Vec<usize>,
@@ -93,12 +93,7 @@ impl<'a> Node<'a> {
         logs: usize,
         clients: usize,
     ) -> Self {
-        let state = State {
-            logs: vec![Log::default(); logs],
-            open_requests: vec![0; clients],
-            journal: Journal { free_files: FREE_JOURNAL_FILES, ..Journal::default() },
-            ..State::default()
-        };
+        let state = State { logs: vec![Log::default(); logs], open_requests: vec![0; clients], ..State::default() };
         let node = Self {
             executor,
             files: FileSystem::new(executor, limits),
@@ -161,8 +156,8 @@ impl<'a> Node<'a> {
     pub(super) fn begin_round(&self) {
         let mut state = self.state();
         let producers = std::mem::take(&mut state.round_producers);
-        state.round = self.policy().plan_round(producers, state.nears_unsynced_limit());
-        state.full_at = state.appended_bytes + state.round.flush_bytes;
+        state.round = self.policy().plan_round(producers, state.nears_unsynced_limit(), self.now());
+        state.appended_before_round = state.appended_bytes;
         state.round_number += 1;
         self.executor.notify(&self.admission_changed);
     }
@@ -194,11 +189,6 @@ impl State {
     /// Whether no producer may append.
     pub(super) fn is_closed(&self) -> bool {
         self.unflushed_bytes > UNFLUSHED_BYTES || self.is_above_unsynced_limit()
-    }
-
-    /// Whether producers may only use their shares.
-    pub(super) fn is_full(&self) -> bool {
-        self.appended_bytes >= self.full_at || self.nears_unsynced_limit()
     }
 
     /// Counts logs as synced, and returns the ranges that their sync has to write.

@@ -47,14 +47,18 @@ impl Volume {
         let Reverse(free_at) = self.slots.pop().expect("the queue has slots");
         let arrival = now.max(free_at);
 
-        let VolumeLimits { latency, bytes_per_second, operations_per_second, burst } = self.limits;
+        let VolumeLimits { latency, bytes_per_second, burst, .. } = self.limits;
         let bytes_due = self.bytes.spend(time_of(bytes, bytes_per_second), arrival, burst);
-        let operations = bytes.div_ceil(OPERATION_BYTES);
-        let operations_due = self.operations.spend(time_of(operations, operations_per_second), arrival, burst);
+        let operations_due = self.spend_operations(bytes.div_ceil(OPERATION_BYTES), arrival);
 
         let done = bytes_due.max(operations_due) + latency;
         self.slots.push(Reverse(done));
         done
+    }
+
+    /// Returns when the IOPS limit allows this many operations.
+    pub(super) fn spend_operations(&mut self, count: u64, arrival: Duration) -> Duration {
+        self.operations.spend(time_of(count, self.limits.operations_per_second), arrival, self.limits.burst)
     }
 }
 

@@ -34,29 +34,29 @@ impl Draw {
     /// Returns the draw of a seed.
     pub fn of(seed: u64) -> Self {
         let chance = &mut Chance::new(seed);
-        let nodes = one_of(chance, &[1, 3, 3, 3, 5, 5]);
-        let replicas = one_of(chance, &[1, 2, 3, 3, 3, 4, 5, 5]).min(nodes);
-        let record_bytes = log_uniform(chance, 100, 30_000_000);
+        let nodes = chance.one_of(&[1, 3, 3, 3, 5, 5]);
+        let replicas = chance.one_of(&[1, 2, 3, 3, 3, 4, 5, 5]).min(nodes);
+        let record_bytes = chance.log_uniform(100, 30_000_000);
 
         // Each byte costs processor time, so the disks are slow. But they flush a record within a second.
-        let rate = log_uniform(chance, 1_000_000, 10_000_000).max(record_bytes);
-        let round_trip_us = log_uniform(chance, 1000, 100_000);
+        let rate = chance.log_uniform(1_000_000, 10_000_000).max(record_bytes);
+        let round_trip_us = chance.log_uniform(1000, 100_000);
 
         Self {
             seed,
             nodes,
-            workers: log_uniform(chance, 2, 32) as usize,
+            workers: chance.log_uniform(2, 32) as usize,
             replicas,
             min_insync_replicas: 1 + chance.below(replicas as u64) as usize,
-            flush_mode: one_of(chance, &["fsync", "fsync", "os"]),
-            acks: one_of(chance, &[Acks::All, Acks::All, Acks::Leader]),
-            compacts: one_of(chance, &[false, false, true]),
-            transactions: one_of(chance, &[None, None, Some(Protocol::Older), Some(Protocol::Newer)]),
-            partitions: log_uniform(chance, 1, 2000) as i32,
+            flush_mode: chance.one_of(&["fsync", "fsync", "os"]),
+            acks: chance.one_of(&[Acks::All, Acks::All, Acks::Leader]),
+            compacts: chance.one_of(&[false, false, true]),
+            transactions: chance.one_of(&[None, None, Some(Protocol::Older), Some(Protocol::Newer)]),
+            partitions: chance.log_uniform(1, 2000) as i32,
             record_bytes,
-            disk: DiskSpeed { delay_us: log_uniform(chance, 100, 50_000), rate },
-            first_rate: rate * one_of(chance, &[1, 1, 5, 100]),
-            round_trip_us: one_of(chance, &[0, round_trip_us, round_trip_us]),
+            disk: DiskSpeed { delay_us: chance.log_uniform(100, 50_000), rate },
+            first_rate: rate * chance.one_of(&[1, 1, 5, 100]),
+            round_trip_us: chance.one_of(&[0, round_trip_us, round_trip_us]),
         }
     }
 
@@ -79,15 +79,4 @@ impl Draw {
     fn load_rate(&self) -> u64 {
         self.disk.rate / 2 / 3
     }
-}
-
-fn one_of<T: Copy>(chance: &mut Chance, choices: &[T]) -> T {
-    *chance.pick(choices).expect("there is a choice")
-}
-
-/// Returns a number from `low` to `high`. Each order of magnitude is equally likely.
-fn log_uniform(chance: &mut Chance, low: u64, high: u64) -> u64 {
-    let exponent = chance.below(1001) as f64 / 1000.0;
-    let factor = (high as f64 / low as f64).powf(exponent);
-    (low as f64 * factor).round() as u64
 }

@@ -1,7 +1,6 @@
 //! The sweep: a seed draws a cluster and a load, and two laws must hold for every draw.
 //!
-//! It has no random faults, and does not compare records. It cannot tell how well a disk is used either: admission and
-//! the threads that share a disk belong to the broker, and take no simulated time.
+//! It has no random faults, and does not compare records. [`crate::disk`] checks how well a disk is used.
 
 mod calm;
 mod cluster;
