@@ -49,6 +49,8 @@ pub struct SyncedBytes {
     pub new: usize,
     /// Those that earlier flushes have journalled.
     pub backlog: u64,
+    /// The number of logs that they are in.
+    pub logs: usize,
 }
 
 /// How the next flush makes its logs durable.
@@ -59,6 +61,7 @@ pub struct FlushPlan {
     least_segment_sync_bytes: usize,
     /// A sync also writes what earlier flushes have journalled, and all replicas wait for that. This limits those bytes.
     most_backlog: u64,
+    most_synced_logs: usize,
 }
 
 /// How a flush makes the entries of one log durable.
@@ -86,12 +89,18 @@ impl DiskPolicy {
         let path = self.choice.path();
         // Syncs have to take on all that the journal may have left, or those logs would stay in the journal.
         let most_backlog = if path.is_some() { self.lagging_bytes() } else { 2 * self.window_bytes(now) };
-        FlushPlan { path, least_segment_sync_bytes: self.sizes.segment_sync_bytes, most_backlog }
+        FlushPlan {
+            path,
+            least_segment_sync_bytes: self.sizes.segment_sync_bytes,
+            most_backlog,
+            most_synced_logs: self.flush_limit.synced_logs,
+        }
     }
 
     /// Learns from a flush, and returns the wait before the next one.
     pub fn record_flush(&mut self, flush: FlushObservation, now: Duration) -> Option<GrowthWait> {
         self.flush_limit.record(flush.bytes as u64, flush.logs, flush.time.disk, self.estimate());
+        self.flush_limit.record_syncs(flush.synced.logs, flush.time.disk, self.estimate());
         // A flush without entries may not have reached the disk.
         if flush.bytes > 0 {
             self.meter.check_delay(flush.time.disk);
@@ -215,6 +224,9 @@ impl FlushPlan {
         let mut synced = SyncedBytes::default();
         let mut total_excess = 0;
         for (position, &bytes) in logs.iter().enumerate().filter(|(_, bytes)| **bytes >= least_bytes) {
+            if synced.logs == self.most_synced_logs {
+                break;
+            }
             let backlog = dirty_bytes_of(position).saturating_sub(bytes as u64);
             // As much backlog as the log has new bytes costs no more than their copy in the journal.
             let excess = backlog.saturating_sub(bytes as u64);
@@ -222,6 +234,7 @@ impl FlushPlan {
                 total_excess += excess;
                 synced.new += bytes;
                 synced.backlog += backlog;
+                synced.logs += 1;
                 plans[position] = LogPlan::Sync;
             } else if excess > self.most_backlog {
                 plans[position] = LogPlan::JournalAndSyncSoon;

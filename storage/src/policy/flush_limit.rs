@@ -1,4 +1,4 @@
-//! How many bytes may wait for the next flush: about what the disk flushes in [`DiskEstimate::flush_time`].
+//! How many bytes may wait for the next flush, and how many logs it syncs: about what the disk flushes in [`DiskEstimate::flush_time`].
 
 use std::time::Duration;
 
@@ -16,11 +16,13 @@ pub(super) const LARGEST_FLUSH_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 #[derive(Debug)]
 pub(super) struct FlushLimit {
     pub(super) bytes: u64,
+    /// The most logs that a flush syncs. Flushes into the journal do not show a limit of IOPS, so this is measured on its own.
+    pub(super) synced_logs: usize,
 }
 
 impl FlushLimit {
     pub(super) fn new() -> Self {
-        Self { bytes: FIRST_BYTES }
+        Self { bytes: FIRST_BYTES, synced_logs: MOST_COUNTED_LOGS }
     }
 
     /// Adapts to a flush. One that was far below the limit says nothing about it.
@@ -29,13 +31,27 @@ impl FlushLimit {
             return;
         }
 
-        let goal = disk.flush_time() + TIME_PER_LOG * logs.min(MOST_COUNTED_LOGS) as u32;
+        let goal = goal(logs, disk);
         // Entries of other leaders make a flush larger than the limit.
         let used = bytes.min(self.bytes);
         let fitting = used as f64 * goal.div_duration_f64(took);
         let fitting = (fitting as u64).min(2 * used);
         self.bytes = self.bytes.midpoint(fitting).clamp(LEAST_BYTES, LARGEST_FLUSH_BYTES);
     }
+
+    /// Adapts to the syncs of a flush. The limit of bytes comes first, so they may take twice as long as that intends.
+    pub(super) fn record_syncs(&mut self, logs: usize, took: Duration, disk: DiskEstimate) {
+        if logs < self.synced_logs / 2 {
+            return;
+        }
+        let fitting = logs as f64 * (2 * goal(logs, disk)).div_duration_f64(took);
+        self.synced_logs = (fitting as usize).min(2 * logs).max(MOST_COUNTED_LOGS);
+    }
+}
+
+/// Returns how long a flush of so many logs should take.
+fn goal(logs: usize, disk: DiskEstimate) -> Duration {
+    disk.flush_time() + TIME_PER_LOG * logs.min(MOST_COUNTED_LOGS) as u32
 }
 
 #[cfg(test)]
@@ -63,6 +79,20 @@ mod tests {
     fn many_logs_and_a_long_delay_allow_longer_flushes() {
         assert_eq!(flush_ms(125, 1, 1000, 1), 125);
         assert_eq!(flush_ms(20, 50, 4, 1), 803);
+    }
+
+    /// Flushes into the journal had raised the limit of bytes, and the next one synced 760 logs at 1,200 IOPS.
+    #[test]
+    fn the_number_of_synced_logs_follows_the_iops() {
+        let synced_logs = |logs_per_second: u32| {
+            let mut limit = FlushLimit::new();
+            for _ in 0..10 {
+                let logs = limit.synced_logs.min(1000);
+                limit.record_syncs(logs, Duration::from_secs(logs as u64) / logs_per_second, DiskEstimate::default());
+            }
+            limit.synced_logs.min(1000)
+        };
+        assert_eq!([100, 1002, 20_000].map(synced_logs), [100, 250, 1000]);
     }
 
     #[test]
