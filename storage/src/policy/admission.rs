@@ -22,7 +22,11 @@ pub struct Round {
 impl Round {
     /// Whether a request may pass, after so many bytes were appended in this round.
     pub fn admits(&self, share: &Share, bytes: usize, appended_bytes: u64, nears_unsynced_limit: bool) -> bool {
-        if appended_bytes < self.open_bytes && !nears_unsynced_limit {
+        // The shares of an open round are larger than what is left below the limit. The next round has small ones.
+        if nears_unsynced_limit && self.open_bytes > 0 {
+            return false;
+        }
+        if appended_bytes < self.open_bytes {
             return true;
         }
         let needs_savings = bytes as u64 > self.share_bytes;
@@ -76,5 +80,14 @@ mod tests {
         share.renew(1, 50);
         let admitted = |bytes| [99, 199, 200].map(|appended_bytes| round.admits(&share, bytes, appended_bytes, false));
         assert_eq!([10, 50, 51].map(admitted), [[true; 3], [true, true, false], [true, false, false]]);
+    }
+
+    /// Producers spent the shares of an open round on the reserve, and then the low-rate client had to wait with them.
+    #[test]
+    fn an_open_round_ends_near_the_limit_of_unsynced_bytes() {
+        let mut share = Share::default();
+        share.renew(1, 10);
+        let admitted = |open_bytes| Round { open_bytes, share_bytes: 10, saved_bytes: 200 }.admits(&share, 10, 0, true);
+        assert_eq!([100, 0].map(admitted), [false, true]);
     }
 }
