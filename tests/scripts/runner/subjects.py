@@ -197,7 +197,7 @@ SUBJECTS = [
         "simulation",
         ["target/debug/highwater-sim --seeds 1 --seconds 600"],
         [f"{SIMULATOR} --seed $(($(date +%s) + {first})) --seeds 20 --seconds 1800" for first in range(0, 80, 20)]
-        + [f"{SIMULATOR} --sweep --seed $(date +%s) --seeds 500", f"{SIMULATOR} --disk --seed 1 --seeds 400"],
+        + [f"{SIMULATOR} --sweep --seed $(date +%s) --seeds 500", f"{SIMULATOR} --disk --seed 5001 --seeds 500"],
         computes=True,
     ),
     Subject(

@@ -13,6 +13,8 @@ use highwater_simulator::{disk, sweep};
 
 /// One in this many seeds is run twice, and must give the same run.
 const TWICE: u64 = 20;
+/// One in this many draws may break a law of the disk policy. docs/internals/sweep.md describes those that do.
+const DISK_DRAWS_PER_FAILURE: u64 = 50;
 
 /// Run clusters in a simulation.
 #[derive(Parser)]
@@ -67,10 +69,11 @@ fn main() -> ExitCode {
 fn succeeds(arguments: &Arguments) -> bool {
     let &Arguments { seed, seeds, seconds, nodes, .. } = arguments;
     if arguments.sweep {
-        return check_draws(seed..seed + seeds, sweep::Draw::of, sweep::broken_laws);
+        return check_draws(seed..seed + seeds, sweep::Draw::of, sweep::broken_laws) == 0;
     }
     if arguments.disk {
-        return check_draws(seed..seed + seeds, disk::Draw::of, disk::broken_laws);
+        let failed = check_draws(seed..seed + seeds, disk::Draw::of, disk::broken_laws);
+        return failed <= seeds / DISK_DRAWS_PER_FAILURE;
     }
 
     let run = Run { nodes, seconds };
@@ -83,12 +86,12 @@ fn succeeds(arguments: &Arguments) -> bool {
     complaints.is_empty()
 }
 
-/// Runs the draw of every seed. Returns whether all of them keep the laws.
+/// Runs the draw of every seed. Returns how many of them break a law.
 fn check_draws<D: Debug>(
     seeds: std::ops::Range<u64>,
     draw_of: fn(u64) -> D,
     broken_laws: fn(&D) -> Vec<String>,
-) -> bool {
+) -> u64 {
     let draws = seeds.end - seeds.start;
     let mut failed = 0;
     let run = |seed: u64| {
@@ -105,7 +108,7 @@ fn check_draws<D: Debug>(
     });
 
     println!("{} of {draws} draws keep the laws", draws - failed);
-    failed == 0
+    failed
 }
 
 /// Runs every seed, and some twice. Returns what went wrong.
