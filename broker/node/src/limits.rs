@@ -211,10 +211,10 @@ pub const FIRST_ELECTION_MS: u64 = 30_000;
 /// Time between two runs of the periodic tasks.
 pub const PERIODIC_TASKS_MS: u64 = 100;
 
-/// How often leadership moves back to the preferred replicas.
+/// The pause between two passes that return leaderships to the preferred replicas.
 pub const LEADER_BALANCE_MS: u64 = 5000;
 
-/// Largest number of leaderships moved back at once.
+/// Largest number of leaderships that a node transfers at once by its own decision.
 pub const LEADERS_MOVED_AT_A_TIME: usize = 100;
 
 /// Largest number of connections whose first fetch a replica remembers.

@@ -22,6 +22,7 @@ pub(crate) mod hosting;
 mod journal_place;
 pub(crate) mod kept_logs;
 pub(crate) mod lag;
+mod leader_balance;
 pub(crate) mod leader_transfer;
 mod link_check;
 pub(crate) mod local_copies;
@@ -81,7 +82,7 @@ use crate::cluster::progress::Progress;
 use crate::cluster::progress_file::ProgressFile;
 use crate::context::NodeContext;
 use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, ReplicaError};
-use crate::limits::{LEADER_BALANCE_MS, RAFT_TICK_MS};
+use crate::limits::RAFT_TICK_MS;
 use crate::node::clock_check::ClockCheck;
 use crate::node::controller_client::RegistrationState;
 use crate::node::deaf_nodes::DeafNodes;
@@ -92,6 +93,7 @@ use crate::node::disk_shares::DiskShares;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::journal_place::check_journal_place;
+use crate::node::leader_balance::LeaderBalance;
 use crate::node::memory_check::NextMemoryWarnings;
 use crate::node::new_partitions::NewPartitions;
 use crate::node::other_clusters::OtherClusters;
@@ -131,8 +133,7 @@ pub struct Node {
     pub(crate) registration: Mutex<RegistrationState>,
     pub(crate) peer_list: Arc<Mutex<PeerList>>,
     pub(crate) pending_work: Mutex<PendingWork>,
-    /// When leadership next moves back to preferred replicas.
-    pub(crate) next_leader_balance: Mutex<Monotonic>,
+    leader_balance: Mutex<LeaderBalance>,
     /// The log already says that the disk is nearly full.
     pub(crate) is_known_full: AtomicBool,
     producer_ids: ProducerIds,
@@ -219,7 +220,7 @@ impl Node {
             registration: Mutex::default(),
             peer_list: Arc::default(),
             pending_work: Mutex::default(),
-            next_leader_balance: Mutex::new(clock.now.after_ms(LEADER_BALANCE_MS)),
+            leader_balance: Mutex::new(LeaderBalance::new(clock.now)),
             is_known_full: AtomicBool::new(false),
             producer_ids: ProducerIds::default(),
             hanging: Mutex::default(),

@@ -1,5 +1,5 @@
 //! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas,
-//! continue operations, and move leadership off nodes that are unfit for it and back to preferred replicas.
+//! continue operations, and move leadership off nodes that are unfit for it.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,7 +15,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{
-    FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
+    FENCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
 };
 use crate::node::Node;
 use crate::node::copy_rates::NewReplicas;
@@ -88,12 +88,10 @@ impl Node {
         self.lead_controller(work, clock, outbox);
         self.replace_offline_replicas(&image, clock, outbox);
 
-        let mut next = self.next_leader_balance.lock();
         if is_unfit {
             self.shed_leaderships(&image, outbox);
-        } else if *next <= clock.now {
-            *next = clock.now.after_ms(LEADER_BALANCE_MS);
-            self.balance_leaders(&image, outbox);
+        } else {
+            self.balance_leaders(&image, clock.now, outbox);
         }
     }
 
@@ -200,30 +198,7 @@ impl Node {
         }
     }
 
-    /// Transfers leadership to preferred replicas that are stable and well, and whose nodes have caught up.
-    fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
-        let heartbeats = &self.context.heartbeats;
-        let mut started = 0;
-        for (led, partition) in self.led_partitions(image) {
-            if let Some(preferred) = partition.replicas.first()
-                && takes_leaderships(image, preferred.node_id)
-                && heartbeats.is_stable(preferred.node_id)
-                && !heartbeats.was_full_lately(preferred.node_id)
-                && !self.is_set_aside(preferred.node_id)
-                && !self.cannot_sign(preferred.node_id)
-                && !self.context.peers.is_catching_up(preferred.node_id)
-                && partition.nodes().all(|other| !self.is_alive(other) || self.has_link(preferred.node_id, other))
-                && led.transfer_leadership_to(preferred.raft_id, outbox)
-            {
-                started += 1;
-            }
-            if started == LEADERS_MOVED_AT_A_TIME {
-                break;
-            }
-        }
-    }
-
-    fn has_link(&self, one: i32, other: i32) -> bool {
+    pub(super) fn has_link(&self, one: i32, other: i32) -> bool {
         !self.context.reports.table().is_broken(one, other)
     }
 
@@ -293,7 +268,7 @@ impl Node {
     }
 }
 
-fn takes_leaderships(image: &Image, node_id: i32) -> bool {
+pub(super) fn takes_leaderships(image: &Image, node_id: i32) -> bool {
     image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
         && image.operations.mode(node_id) == Mode::Active
 }

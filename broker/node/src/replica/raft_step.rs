@@ -42,6 +42,8 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool;
     /// Transfers leadership to this replica if it has nearly caught up. Returns whether the transfer started.
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool;
+    /// Whether it does not lead, is transferring its leadership, or is blocked in a write.
+    fn rejects_writes(self: Arc<Self>) -> bool;
     /// Transfers leadership to the voter with the longest log on one of these nodes. Returns whether a transfer is
     /// still needed and possible.
     fn transfer_leadership(self: Arc<Self>, to: &dyn Fn(i32) -> bool, outbox: &mut dyn Outbox) -> bool;
@@ -322,6 +324,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
             gives
         });
         gives.unwrap_or(false)
+    }
+
+    fn rejects_writes(self: Arc<Self>) -> bool {
+        self.is_blocked() || self.with_lock(|inner| inner.why_not_deciding().is_some())
     }
 
     fn transfer_leadership(self: Arc<Self>, to: &dyn Fn(i32) -> bool, outbox: &mut dyn Outbox) -> bool {

@@ -177,6 +177,21 @@ fn create(world: &mut World, name: &str, partitions: usize) -> Result<(), Violat
     world.control(Request::CreateTopics { request, ids, fixed }).map(drop)
 }
 
+/// A node returned only 100 leaderships every 5 s.
+#[test]
+fn leaderships_return_as_fast_as_a_node_takes_them() -> Result<(), Violation> {
+    let mut world = large_cluster(3, 450)?;
+    let led_by_first = |world: &World| {
+        let leaders = partitions(&world.image()).into_iter().map(|place| world.serving(place));
+        leaders.filter(|host| *host == Some(0)).count()
+    };
+    let before = led_by_first(&world);
+    world.drain(0)?;
+    expect(&mut world, 3, "it leads nothing", |world| led_by_first(world) == 0)?;
+    world.undrain(0)?;
+    expect(&mut world, 6, "it leads its partitions again", |world| led_by_first(world) == before)
+}
+
 /// Returns the most frames that an idle node sends in a second.
 fn idle_frames(world: &mut World) -> Result<u64, Violation> {
     let before = world.frames();
