@@ -77,7 +77,8 @@ fn one_four_three(clients: Clients, during: impl Fn(&mut Cluster, usize)) -> (Cl
     assert!(refusal.contains("no majority: first undrain node 2"), "{refusal}");
     assert!(cluster.operate(&["cluster", "health", "--wait", "60"]).contains("node 2 is drained"));
     work();
-    cluster.operate(&["cluster", "undrain", "2"]);
+    cluster.operate(&["cluster", "undrain", "2", "--wait"]);
+    assert!(column(&cluster, "leads")[1] > 0);
 
     cluster.operate(&["cluster", "remove", "1", "--yes"]);
     during(&mut cluster, 1);

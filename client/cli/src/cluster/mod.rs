@@ -5,6 +5,7 @@ mod dismiss;
 mod events;
 mod health;
 mod info;
+mod leaderships;
 mod nodes;
 mod operate;
 mod quorum;

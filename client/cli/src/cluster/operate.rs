@@ -9,14 +9,12 @@ use highwater_client::admin::{Admin, NodeChange, NodeMode, NodeStatus, Nodes, Pa
 use highwater_common::{units, wording};
 use serde_json::{Value, json};
 
+use super::leaderships::{self, Awaited};
 use super::waiting::until;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::racks::Racks;
 use crate::{confirm, output};
-
-/// How long `undrain --wait` waits for leaderships to return. They do once the node has run for 10 s.
-const LEADERSHIPS_RETURN: Duration = Duration::from_secs(30);
 
 /// How long `balance` waits for a node that was added to join.
 const JOINS_WITHIN: Duration = Duration::from_secs(20);
@@ -204,7 +202,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
     admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
 
     if options.wait {
-        wait_for_leaderships(&admin, id).await?;
+        leaderships::wait(&admin, Awaited::Node(id)).await?;
     }
 
     let (result, sentence) =
@@ -215,29 +213,6 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
         ""
     };
     output::changed(options.json, &json!({ "node": id, "result": result }), &format!("node {id} {sentence}{advice}"))
-}
-
-/// Waits until a node leads the partitions that prefer it, or has been alive for [`LEADERSHIPS_RETURN`].
-async fn wait_for_leaderships(admin: &Admin, id: i32) -> Result<(), Failure> {
-    let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
-    until(admin, async |nodes, _| {
-        let node = find_node(nodes, id)?;
-        if !node.is_alive {
-            deadline = Instant::now() + LEADERSHIPS_RETURN;
-            return Some(format!("waiting for node {id} to start"));
-        }
-
-        let topics = admin.list_topics().await.unwrap_or_default();
-        let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-        let preferring = partitions.filter(|partition| partition.replicas.first() == Some(&id));
-        let left = preferring.filter(|partition| partition.leader != id).count();
-        if left == 0 || Instant::now() >= deadline {
-            return None;
-        }
-        Some(format!("{} left to return", wording::count(left, "leadership")))
-    })
-    .await?;
-    Ok(())
 }
 
 /// Runs `cluster remove`.
@@ -311,6 +286,9 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     let moves = admin.alter_nodes(NodeChange::Balance, options.dry_run).await?;
     racks.warn_of_plan(&moves);
     if moves.is_empty() && nodes.moves.is_empty() {
+        if options.wait {
+            leaderships::wait(&admin, Awaited::ActiveNodes).await?;
+        }
         return options.report(&moves, "balanced", None, "the cluster is balanced: nothing has to move");
     }
     if options.dry_run {
@@ -330,6 +308,7 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     if left > 0 {
         return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
     }
+    leaderships::wait(&admin, Awaited::ActiveNodes).await?;
     options.report(&moves, "balanced", None, "all moves have finished")
 }
 

@@ -1,0 +1,144 @@
+//! Waits until partitions are led by their preferred leaders, for `cluster undrain` and `cluster balance`.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use highwater_client::Topic;
+use highwater_client::admin::{Admin, NodeMode, Nodes};
+use highwater_common::wording;
+
+use super::waiting::until;
+use crate::failure::Failure;
+
+/// The wait fails if no leadership returns for this long. They begin to return once a node has run for 10 to 15 s.
+const STALL_TIME: Duration = Duration::from_secs(60);
+
+/// Whose leaderships to wait for.
+#[derive(Clone, Copy)]
+pub(super) enum Awaited {
+    /// One node, which may have yet to start.
+    Node(i32),
+    /// All nodes that are up and active.
+    ActiveNodes,
+}
+
+/// The partitions that their preferred leaders do not lead.
+#[derive(Default, PartialEq, Eq, Debug)]
+struct Missing {
+    partitions: usize,
+    /// Those of them whose preferred replica is still copying records.
+    catching_up: usize,
+    nodes: BTreeSet<i32>,
+}
+
+/// Waits until the leaderships are back. Fails if they stop returning although their replicas are in sync.
+pub(super) async fn wait(admin: &Admin, awaited: Awaited) -> Result<(), Failure> {
+    let mut fewest = usize::MAX;
+    let mut progressed = Instant::now();
+    let mut stalled = None;
+    until(admin, async |nodes, _| {
+        if let Awaited::Node(id) = awaited
+            && nodes.nodes.iter().any(|node| node.id == id && !node.is_alive)
+        {
+            progressed = Instant::now();
+            return Some(format!("waiting for node {id} to start"));
+        }
+        let missing = match admin.list_topics().await {
+            Ok(topics) => Missing::of(&topics, &awaited.ids(nodes)),
+            Err(error) if error.is_retriable() => return Some(format!("waiting: {error}")),
+            Err(error) => {
+                stalled = Some(Failure::from(error));
+                return None;
+            }
+        };
+
+        if missing.partitions < fewest || missing.catching_up > 0 {
+            fewest = missing.partitions;
+            progressed = Instant::now();
+        }
+        if progressed.elapsed() >= STALL_TIME {
+            stalled = Some(missing.failure());
+            return None;
+        }
+        missing.progress()
+    })
+    .await?;
+    stalled.map_or(Ok(()), Err)
+}
+
+impl Awaited {
+    fn ids(self, nodes: &Nodes) -> BTreeSet<i32> {
+        match self {
+            Self::Node(id) => BTreeSet::from([id]),
+            Self::ActiveNodes => {
+                let active = nodes.nodes.iter().filter(|node| node.is_alive && node.mode == NodeMode::Active);
+                active.map(|node| node.id).collect()
+            }
+        }
+    }
+}
+
+impl Missing {
+    fn of(topics: &[Topic], node_ids: &BTreeSet<i32>) -> Self {
+        let mut missing = Self::default();
+        for partition in topics.iter().flat_map(|topic| &topic.partitions) {
+            let Some(preferred) = partition.replicas.first() else { continue };
+            if partition.leader == *preferred || !node_ids.contains(preferred) {
+                continue;
+            }
+            let can_copy = partition.leader >= 0 && !partition.offline.contains(preferred);
+            missing.partitions += 1;
+            missing.catching_up += usize::from(can_copy && !partition.isr.contains(preferred));
+            missing.nodes.insert(*preferred);
+        }
+        missing
+    }
+
+    /// Returns the progress line, or `None` if nothing is missing.
+    fn progress(&self) -> Option<String> {
+        let left = format!("{} left to return", wording::count(self.partitions, "leadership"));
+        match (self.partitions, self.catching_up) {
+            (0, _) => None,
+            (_, 0) => Some(left),
+            (_, replicas) => Some(format!("{left}, {} catching up", wording::count(replicas, "replica"))),
+        }
+    }
+
+    fn failure(&self) -> Failure {
+        let nodes: Vec<String> = self.nodes.iter().map(|id| format!("node {id}")).collect();
+        Failure::error(format!(
+            "{} did not return to {} within {} s: run `highwater cluster health` to see why. The cluster keeps trying",
+            wording::count(self.partitions, "leadership"),
+            nodes.join(", "),
+            STALL_TIME.as_secs()
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_client::Partition;
+
+    use super::*;
+
+    fn partition(leader: i32, replicas: &[i32], isr: &[i32], offline: &[i32]) -> Partition {
+        let [replicas, isr, offline] = [replicas, isr, offline].map(<[i32]>::to_vec);
+        Partition { index: 0, leader, leader_epoch: 1, replicas, isr, offline }
+    }
+
+    #[test]
+    fn only_replicas_that_can_copy_count_as_catching_up() {
+        let partitions = vec![
+            partition(2, &[2, 1], &[1, 2], &[]),
+            partition(1, &[3, 1], &[1, 3], &[]),
+            partition(1, &[2, 1], &[1, 2], &[]),
+            partition(1, &[2, 1], &[1], &[]),
+            partition(1, &[2, 1], &[1], &[2]),
+            partition(-1, &[2, 1], &[], &[]),
+        ];
+        let topic = Topic { name: "t".to_owned(), id: uuid::Uuid::nil(), is_internal: false, partitions };
+        let missing = Missing::of(&[topic], &BTreeSet::from([2]));
+        assert_eq!(missing.progress().as_deref(), Some("4 leaderships left to return, 1 replica catching up"));
+        assert!(missing.failure().to_string().starts_with("4 leaderships did not return to node 2 within 60 s"));
+    }
+}
