@@ -244,8 +244,8 @@ impl Node {
         self.context.reports.set(from, report.clone());
     }
 
-    /// Tells all replicas that a node is lost. Followers of its leaders start elections, and leaders check whether they
-    /// still have a majority.
+    /// Tells all replicas that a node is lost. Followers of its leaders start elections, and the leaders that it
+    /// followed check whether they still have a majority.
     pub(super) fn node_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.memory.set_peer(node_id, None);
         self.disk_shares.set_peer(node_id, None);

@@ -2,7 +2,7 @@
 //!
 //! The leader starts it once every replica has the last entry, and a tick has passed without a new one. Its message also says
 //! that this entry is committed. Any Raft message wakes a replica, sent or received. When a node is lost or restarts, all
-//! partitions that it led wake up, and all that are led here.
+//! partitions that it led wake up, and so do the leaders that it followed.
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::{Index, Monotonic};

@@ -6,6 +6,7 @@
 use raft::eraftpb::{ConfChangeV2, ConfState, HardState, Message, MessageType};
 use raft::{Config, INVALID_ID, Progress, RawNode, Ready, StateRole, Storage};
 
+use crate::base::ids::node_of;
 use crate::limits::ELECTION_TICKS;
 use crate::replica::raft_storage::RaftStorage;
 
@@ -198,6 +199,11 @@ impl<S: Storage> RaftNode<S> {
 
     pub(crate) fn is_learner(&self, raft_id: u64) -> bool {
         self.0.raft.prs().conf().learners().contains(&raft_id)
+    }
+
+    /// Returns the nodes of all replicas, including this one.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = i32> {
+        self.replicas().map(|(raft_id, _)| node_of(raft_id))
     }
 
     /// Returns the Raft id and the progress of each replica, including this one.

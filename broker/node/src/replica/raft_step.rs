@@ -276,7 +276,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
             let Some(leader) = inner.raft.leader() else { return };
             if leader == inner.raft.id() {
                 // Raft's clock shows whether a majority is left.
-                inner.wake();
+                if inner.raft.nodes().any(|member| member == node_id) {
+                    inner.wake();
+                }
                 return;
             }
             if is_busy || node_of(leader) != node_id {
