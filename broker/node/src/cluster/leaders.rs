@@ -8,8 +8,9 @@ use uuid::Uuid;
 
 use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
+use crate::cluster::announcements::Announcements;
 use crate::cluster::events::GatheredReplicas;
-use crate::peer::frame::{LeaderAnnouncement, Leadership, PeerMessage};
+use crate::peer::frame::{LeaderAnnouncement, Leadership};
 use crate::peer::queue::PeerQueues;
 
 /// The leader of a partition.
@@ -30,8 +31,7 @@ struct LeaderTable {
     out_of_sync: BTreeMap<PartitionId, Vec<i32>>,
     /// Partitions that this node led until its replica went offline.
     resigned: BTreeMap<PartitionId, LeaderEpoch>,
-    /// Number of announcements that this node has sent.
-    announcements: u64,
+    announcements: Announcements,
     /// Leaderships that this node gained and has not logged yet.
     new_leaderships: GatheredReplicas,
     /// Number of the last announcement received from each other node.
@@ -63,6 +63,7 @@ impl Leaders {
         &self,
         key: &ReplicaKey,
         epoch: LeaderEpoch,
+        replicas: &[i32],
         peers: &PeerQueues,
         outbox: &mut dyn Outbox,
     ) {
@@ -75,7 +76,8 @@ impl Leaders {
         let mut behind = table.out_of_sync.get(&key.partition_id()).cloned().unwrap_or_default();
         behind.retain(|node_id| *node_id != self.node_id);
         table.record_out_of_sync(key.partition_id(), leader, &behind);
-        table.announce(Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) }, peers, outbox);
+        let change = Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
+        table.announcements.add(&change, replicas, peers, outbox);
     }
 
     /// Announces to all nodes that a leading replica stopped serving, so that the followers start an election.
@@ -83,6 +85,7 @@ impl Leaders {
         &self,
         key: &ReplicaKey,
         epoch: LeaderEpoch,
+        replicas: &[i32],
         peers: &PeerQueues,
         outbox: &mut dyn Outbox,
     ) {
@@ -90,7 +93,8 @@ impl Leaders {
         let partition_id = key.partition_id();
         table.resigned.insert(partition_id, epoch);
         table.remove_leader(partition_id, Leader { node_id: self.node_id, epoch });
-        table.announce(Leadership { has_ended: true, ..leadership(partition_id, epoch) }, peers, outbox);
+        let change = Leadership { has_ended: true, ..leadership(partition_id, epoch) };
+        table.announcements.add(&change, replicas, peers, outbox);
     }
 
     /// The nodes whose replicas of a partition are not in sync.
@@ -98,7 +102,7 @@ impl Leaders {
         self.table.read().out_of_sync.get(&partition_id).cloned().unwrap_or_default()
     }
 
-    /// Announces to all nodes which replicas are not in sync with a leader on this node.
+    /// Announces to all nodes which replicas are not in sync with a leader on this node. A tick finds that, and its end sends it.
     pub(crate) fn announce_out_of_sync(
         &self,
         key: &ReplicaKey,
@@ -109,7 +113,8 @@ impl Leaders {
     ) {
         let mut table = self.table.write();
         table.record_out_of_sync(key.partition_id(), Leader { node_id: self.node_id, epoch }, &behind);
-        table.announce(Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) }, peers, outbox);
+        let change = Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
+        table.announcements.add(&change, &[], peers, outbox);
     }
 
     /// Logs leaderships that this node gained.
@@ -118,9 +123,14 @@ impl Leaders {
         due.iter().for_each(GatheredReplicas::log_leaderships);
     }
 
-    /// Number of announcements that this node has sent.
-    pub(crate) fn announcements(&self) -> u64 {
-        self.table.read().announcements
+    /// Sends the announcements that have waited for a tick.
+    pub(crate) fn send_unsent(&self, peers: &PeerQueues, outbox: &mut dyn Outbox) {
+        self.table.write().announcements.send_unsent(peers, outbox);
+    }
+
+    /// Returns the number of this node's last announcement to another one.
+    pub(crate) fn last_announcement(&self, to: i32) -> u64 {
+        self.table.read().announcements.sequence(to)
     }
 
     /// Whether this node has missed an announcement of another node.
@@ -167,7 +177,7 @@ impl Leaders {
 
     /// Sends all leaderships of this node to another one.
     pub(crate) fn send_all(&self, to: i32, peers: &PeerQueues, outbox: &mut dyn Outbox) {
-        let table = self.table.read();
+        let mut table = self.table.write();
         let mut leaderships = Vec::new();
         for (partition_id, leader) in &table.leaders {
             if leader.node_id == self.node_id {
@@ -180,8 +190,7 @@ impl Leaders {
         }
 
         // The lock is still held, so no announcement with a higher number overtakes this one.
-        let announcement = LeaderAnnouncement { sequence: table.announcements, is_complete: true, leaderships };
-        peers.send(to, &PeerMessage::Leaders(announcement), outbox);
+        table.announcements.send_all(to, leaderships, peers, outbox);
     }
 
     /// Removes deleted partitions.
@@ -218,15 +227,6 @@ impl LeaderTable {
             self.leaders.remove(&partition_id);
             self.former_epochs.insert(partition_id, leader.epoch);
         }
-    }
-
-    /// Sends an announcement to all nodes. The lock is held, so that announcements arrive in the order of their
-    /// numbers.
-    fn announce(&mut self, led: Leadership, peers: &PeerQueues, outbox: &mut dyn Outbox) {
-        self.announcements += 1;
-        let announcement =
-            LeaderAnnouncement { sequence: self.announcements, is_complete: false, leaderships: vec![led] };
-        peers.broadcast(&PeerMessage::Leaders(announcement), outbox);
     }
 }
 

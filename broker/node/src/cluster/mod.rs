@@ -1,5 +1,6 @@
 //! What this node knows about the other nodes.
 
+mod announcements;
 pub(crate) mod caller;
 pub(crate) mod delays;
 pub(crate) mod events;

@@ -102,8 +102,9 @@ impl Node {
         }
     }
 
-    /// Sends a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
+    /// Sends waiting announcements, and a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        self.context.leaders.send_unsent(&self.context.peers, outbox);
         let is_urgent = self.is_stopping() || self.context.delays.flush_wait_ms(clock.now) >= URGENT_FLUSH_WAIT_MS;
         let may_be_rare = || !is_urgent && self.image().has_operations();
         for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
@@ -127,6 +128,7 @@ impl Node {
 
     /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
     pub(crate) fn send_heartbeat_to(&self, to: i32, mut heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
+        heartbeat.announcements = self.context.leaders.last_announcement(to);
         heartbeat.directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
         if let Some(queue) = self.peer_queue(to) {
             queue.report_arrivals(&mut heartbeat);
@@ -162,7 +164,6 @@ impl Node {
             disk_share: self.disk_share(),
             follower_rate: self.fixed_follower_rate(),
             incarnation: self.context.heartbeats.incarnation,
-            announcements: self.context.leaders.announcements(),
             is_stopping: self.is_stopping(),
             has_stuck_disk: self.has_stuck_disk(self.identity.node_id),
             report: self.context.reports.of(self.identity.node_id).map(Box::new),

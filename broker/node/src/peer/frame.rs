@@ -169,7 +169,7 @@ pub struct Heartbeat {
     /// Random number that identifies the sender's process.
     #[prost(uint64, tag = "1")]
     pub incarnation: u64,
-    /// Number of leader announcements that the sender has made. A receiver that missed one asks for all.
+    /// Number of the sender's last leader announcement to this receiver. A receiver that missed one asks for all.
     #[prost(uint64, tag = "2")]
     pub announcements: u64,
     /// The sender missed an announcement and asks the receiver for all its leaderships.

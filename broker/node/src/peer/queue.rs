@@ -222,15 +222,6 @@ impl PeerQueues {
             outbox.notify_peer(to);
         }
     }
-
-    /// Sends a message to all other nodes.
-    pub(crate) fn broadcast(&self, message: &PeerMessage, outbox: &mut dyn Outbox) {
-        let frame = message.encode();
-        for (node_id, queue) in self.0.read().iter() {
-            queue.push(Lane::Control, frame.clone());
-            outbox.notify_peer(*node_id);
-        }
-    }
 }
 
 #[cfg(test)]

@@ -475,7 +475,8 @@ impl<M: Machine> Replica<M> {
         if has_changed {
             let began = self.published.set(newest, leads_in);
             if began && let Some(epoch) = leads_in {
-                self.context().leaders.announce_leader(self.key(), epoch, &self.context().peers, outbox);
+                let replicas: Vec<i32> = inner.raft.nodes().collect();
+                self.context().leaders.announce_leader(self.key(), epoch, &replicas, &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
             }
         }
@@ -497,13 +498,20 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// Tells all nodes that this replica no longer leads.
+    pub(super) fn announce_resignation(&self, inner: &Inner<M>, outbox: &mut dyn Outbox) {
+        let context = self.context();
+        let replicas: Vec<i32> = inner.raft.nodes().collect();
+        context.leaders.announce_resignation(self.key(), inner.epoch(), &replicas, &context.peers, outbox);
+    }
+
     /// Drops what only a leader has: the machine's soft state, and the replies and effects that wait.
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(term) = inner.elected_in.take() {
             self.log_records_at_risk(inner);
             if term == inner.raft.term() {
                 // Without a majority there is no new leader that would tell the others.
-                self.context().leaders.announce_resignation(self.key(), inner.epoch(), &self.context().peers, outbox);
+                self.announce_resignation(inner, outbox);
                 self.context().leader_watchers.wake(outbox);
             }
             inner.machine.deposed();

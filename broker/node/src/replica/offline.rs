@@ -67,7 +67,7 @@ impl<M: Machine> Replica<M> {
             must_resign = false;
         }
         if must_resign {
-            self.context.leaders.announce_resignation(&self.key, inner.epoch(), &self.context.peers, outbox);
+            self.announce_resignation(inner, outbox);
         }
 
         if let ReplicaError::Offline { reason } = &rejection {

@@ -9,6 +9,7 @@ use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::World;
+use test_size::scaled;
 use uuid::Uuid;
 
 use crate::story::check;
@@ -197,6 +198,37 @@ fn idle_frames(world: &mut World) -> Result<u64, Violation> {
     let before = world.frames();
     world.live(6000)?;
     Ok(world.frames().iter().zip(before).map(|(now, before)| (now - before) / 6).max().unwrap_or(0))
+}
+
+/// Returns how many frames the loss of a node costs the whole cluster, besides those that it sends anyway.
+fn frames_for_a_loss(nodes: usize, partitions_per_node: usize) -> Result<u64, Violation> {
+    let mut world = large_cluster(nodes, partitions_per_node)?;
+    let voters = world.image().controller_voters();
+    let leader = world.controller()?;
+    let lost = (0..nodes).find(|host| *host != leader && voters.contains(&node_id(*host))).expect("a follower");
+    let frames_of_three_seconds = |world: &mut World| {
+        let before: u64 = world.frames().iter().sum();
+        world.live(3000).map(|()| world.frames().iter().sum::<u64>() - before)
+    };
+
+    let idle = frames_of_three_seconds(&mut world)?;
+    world.fail(&[lost], false, 60_000);
+    let busy = frames_of_three_seconds(&mut world)?;
+    let is_led = |place| world.serving(place).is_some();
+    assert!(partitions(&world.image()).into_iter().all(is_led));
+    Ok(busy - idle)
+}
+
+/// Every leader in the cluster woke up, and each new leader sent a frame to every node.
+#[test]
+fn the_cost_of_a_lost_node_follows_its_partitions() -> Result<(), Violation> {
+    let per_node = std::env::var("PARTITIONS_PER_NODE").map_or(40, |count| count.parse().expect("a number"));
+    let nodes = scaled(15, 50);
+    let of_five = frames_for_a_loss(5, per_node)?;
+    let of_many = frames_for_a_loss(nodes, per_node)?;
+    println!("a lost node costs {of_five} frames among 5 nodes, and {of_many} among {nodes}");
+    assert!(of_many < of_five * 3 / 2);
+    Ok(())
 }
 
 /// `PARTITIONS_PER_NODE` makes the cluster larger.
