@@ -4,11 +4,12 @@
 //! one busy thread. Equal requests that arrive together share one response.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use highwater_core::controller::security::acls::Viewer;
 use parking_lot::Mutex;
+use uuid::Uuid;
 
 use super::budget::Budget;
 use super::limits::BROAD_RESPONSE_BYTES;
@@ -22,6 +23,9 @@ pub const BROAD: usize = 200;
 pub struct SharedRequest {
     pub version: i16,
     pub listener: usize,
+    /// The name and the id of each requested topic, or `None` for all topics.
+    pub topics: Option<Vec<(Option<String>, Uuid)>>,
+    pub creates_topics: bool,
     pub includes_topic_operations: bool,
     pub includes_cluster_operations: bool,
     /// The client, if it may not see everything.
@@ -36,7 +40,7 @@ pub struct BroadRequests {
     memory: Arc<Pool>,
     /// Responses whose computation has not started. Equal requests share them, so no response is older than its
     /// request.
-    shared_responses: Mutex<BTreeMap<SharedRequest, Arc<OnceLock<Bytes>>>>,
+    shared_responses: Mutex<BTreeMap<SharedRequest, Weak<OnceLock<Bytes>>>>,
 }
 
 impl BroadRequests {
@@ -65,7 +69,7 @@ impl BroadRequests {
         question: SharedRequest,
         answer: impl FnOnce() -> Bytes,
     ) -> (Bytes, Permit) {
-        let awaited = Arc::clone(self.shared_responses.lock().entry(question.clone()).or_default());
+        let awaited = self.awaited_response(&question);
         let (_thread, mut memory) = self.turn(&self.thread, party).await;
         let response = awaited.get_or_init(|| {
             // Later requests may follow a change that this response misses, so they get a new one.
@@ -75,6 +79,19 @@ impl BroadRequests {
         // Each reader counts it, because any of them may be the last that keeps it.
         memory.resize(response.len());
         (response.clone(), memory)
+    }
+
+    /// Returns the response that equal requests are waiting for, or a new one.
+    fn awaited_response(&self, question: &SharedRequest) -> Arc<OnceLock<Bytes>> {
+        let mut responses = self.shared_responses.lock();
+        if let Some(awaited) = responses.get(question).and_then(Weak::upgrade) {
+            return awaited;
+        }
+        // The clients of other requests may have disconnected.
+        responses.retain(|_, awaited| awaited.strong_count() > 0);
+        let awaited = Arc::default();
+        responses.insert(question.clone(), Arc::downgrade(&awaited));
+        awaited
     }
 
     /// Waits for a place and for memory, and never holds the first while it waits for the second.
@@ -99,6 +116,8 @@ mod tests {
     const QUESTION: SharedRequest = SharedRequest {
         version: 0,
         listener: 0,
+        topics: None,
+        creates_topics: false,
         includes_topic_operations: false,
         includes_cluster_operations: false,
         viewer: None,
@@ -129,5 +148,24 @@ mod tests {
             assert_eq!(one.await, "1");
         }
         assert_eq!(ask(Arc::clone(&made)).await, "2", "the response must be newer than the request");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn requests_for_other_topics_get_their_own_response_and_leave_nothing_behind() {
+        let requests = BroadRequests::new(&Budget::new(None, std::time::Duration::ZERO));
+        let party = Party::new("ann", (), ());
+        let ask = |name: &'static str| {
+            let question = SharedRequest { topics: Some(vec![(Some(name.to_owned()), Uuid::nil())]), ..QUESTION };
+            Box::pin(requests.run_shared(party, question, move || Bytes::from(name)))
+        };
+        let busy = requests.thread.take(party, 1).await;
+        assert!(futures_util::poll!(ask("abandoned")).is_pending());
+        let mut orders = ask("orders");
+        assert!(futures_util::poll!(&mut orders).is_pending());
+        drop(busy);
+
+        let (orders, payments) = tokio::join!(orders, ask("payments"));
+        assert_eq!([orders.0, payments.0], ["orders", "payments"]);
+        assert!(requests.shared_responses.lock().is_empty());
     }
 }

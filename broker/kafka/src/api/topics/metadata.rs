@@ -139,22 +139,27 @@ fn rejected_by_limits(image: &Image, created: &CreateTopicsResponse) -> BTreeSet
     rejected.map(|topic| topic.name.clone()).filter(|name| image.limits.of_topic(name).next().is_some()).collect()
 }
 
-/// Responds from the current image. Requests for many partitions count as broad, because clients that reconnect
-/// together all ask for everything.
+/// Responds from the current image. Requests for many partitions count as broad, because clients that have lost a
+/// node all ask at once.
 fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest) -> Answer {
     if requested_partitions(image, &request, context.version).nth(broad_requests::BROAD).is_none() {
         return context.respond(&answer(context, image, &request));
     }
+    let is_for_all = is_for_all(&request, context.version);
+    let named = request.topics.iter().flatten().map(|topic| (topic.name.clone(), topic.topic_id));
     let question = SharedRequest {
         version: context.version,
         listener: context.client.listener,
+        topics: (!is_for_all).then(|| named.collect()),
+        creates_topics: request.allow_auto_topic_creation,
         includes_topic_operations: request.include_topic_authorized_operations,
         includes_cluster_operations: request.include_cluster_authorized_operations,
         viewer: context.viewer(),
     };
-    let is_for_all = is_for_all(&request, context.version);
+    // While ACLs are only reported, clients have no viewer, but each one's denials have to reach the audit log.
+    let may_share = is_for_all || !context.shell.config.security.reports_only;
     let body = move |context: &RequestContext| answer(context, &context.shell.image(), &request);
-    if is_for_all { context.respond_shared(question, body) } else { context.respond_broad(body) }
+    if may_share { context.respond_shared(question, body) } else { context.respond_broad(body) }
 }
 
 /// Whether a request creates the topics that it names and that do not exist.
