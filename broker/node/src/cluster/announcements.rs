@@ -45,7 +45,13 @@ impl Announcements {
     }
 
     /// Sends a node all leaderships of this one.
-    pub(super) fn send_all(&mut self, to: i32, leaderships: Vec<Leadership>, peers: &PeerQueues, outbox: &mut dyn Outbox) {
+    pub(super) fn send_all(
+        &mut self,
+        to: i32,
+        leaderships: Vec<Leadership>,
+        peers: &PeerQueues,
+        outbox: &mut dyn Outbox,
+    ) {
         // The announcements that wait are older, and must not arrive later.
         if let Some(receiver) = self.0.get_mut(&to).filter(|receiver| !receiver.unsent.is_empty()) {
             receiver.send(to, peers, outbox);

@@ -14,9 +14,7 @@ use crate::base::clock::Clock;
 use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
-use crate::limits::{
-    FENCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
-};
+use crate::limits::{FENCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS};
 use crate::node::Node;
 use crate::node::copy_rates::NewReplicas;
 use crate::replica::conf_change::WantedMembers;

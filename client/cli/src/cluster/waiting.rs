@@ -8,7 +8,7 @@ use highwater_client::admin::{Admin, Nodes, PartitionMove};
 use highwater_common::{units, wording};
 
 use crate::failure::Failure;
-use crate::progress::CLEAR;
+use crate::progress::{CLEAR, rough_time};
 
 /// How often the cluster is asked.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -76,8 +76,7 @@ impl Estimate {
         let time = self.time_left(now, i64::try_from(moves.len()).unwrap_or(i64::MAX), bytes);
         let outlook = match (moves.iter().find_map(|moving| moving.obstacle.as_ref()), time) {
             (Some(obstacle), _) => format!("; waiting, because {obstacle}"),
-            (None, Some(seconds @ ..120)) => format!(", about {} s", seconds.max(1)),
-            (None, Some(seconds)) => format!(", about {} min", seconds / 60),
+            (None, Some(seconds)) => format!(", about {}", rough_time(seconds)),
             (None, None) => String::new(),
         };
         Some(format!("{} and {} left{outlook}", wording::count(moves.len(), "move"), units::human_size(bytes)))
