@@ -23,7 +23,20 @@ function assertAgeOfOrder(order, amount, unit) {
   assert.ok(least <= shownMinutes && shownMinutes <= most, `${amount} ${unit} is not ${least} to ${most} minutes`);
 }
 
+/** Nodes measure every 30 s, and the page asks as often. */
+const HISTORY_WAIT_MS = 90_000;
+
 export function testGroups(node) {
+  test("a group's page gets the lag from before it was opened", () =>
+    withPage(node, "groups", async (page) => {
+      const hasLag = async (response) =>
+        response.url().includes("lag-history") && (await response.json()).samples.at(-1)?.records === 150;
+      const history = page.waitForResponse(hasLag, { timeout: HISTORY_WAIT_MS });
+      await page.getByRole("link", { name: "billing" }).click();
+      const { samples } = await (await history).json();
+      assert.ok(samples.at(-1).ms > 0 && samples.at(-1).time < Date.now(), JSON.stringify(samples));
+    }));
+
   test("a group's lag is shown in records and time, moves, and is reset after a preview", () =>
     withPage(node, "groups", async (page) => {
       const shown = /150\s+([\d.]+) (min|h)\s+0\s+empty/.exec(await row(page, "billing").innerText());

@@ -25,6 +25,7 @@ use crate::base::budget::{Budget, ConnectionLimits};
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
+use crate::base::lag_history::LagHistory;
 use crate::base::limits::{CONTROLLER_CHECK, IMAGE_CHECK};
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
@@ -54,6 +55,7 @@ pub struct Shell {
     pub metrics: Arc<Metrics>,
     /// The newest samples for the charts of the console, the oldest first.
     pub load: Mutex<VecDeque<LoadSample>>,
+    pub lag_history: Mutex<LagHistory>,
     pub budget: Arc<Budget>,
     pub admission: Arc<Admission>,
     pub reads: Arc<Reads>,

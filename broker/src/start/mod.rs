@@ -159,6 +159,7 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
         clocks,
         metrics,
         load: Default::default(),
+        lag_history: Default::default(),
         http_port: http_address.port(),
         is_unoptimized: cfg!(unoptimized),
         heavy,

@@ -106,7 +106,7 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeIdentity => plain(access::identity::describe) [];
     EndSessions => audited(access::sessions::end) [Alter Cluster];
     DescribeSizes => plain(topics::sizes::describe) [Describe Topic];
-    DescribeLoad => plain(cluster::load::describe) [Describe Cluster];
+    DescribeLoad => plain(cluster::load::describe) [Describe Cluster, Describe Group, Describe Topic];
 };
 
 /// This handler is here, because its response lists the routes.

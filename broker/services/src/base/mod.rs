@@ -17,6 +17,7 @@ pub mod flush_pacer;
 pub mod gathering;
 pub mod heavy_tasks;
 pub mod inodes;
+pub mod lag_history;
 pub mod limits;
 pub mod links;
 pub mod memory;

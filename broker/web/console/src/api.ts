@@ -67,6 +67,10 @@ export type Topic = {
   local_records: number | null;
   /** Only a tiered topic has any. */
   remote_bytes: number | null;
+  /** These need the permission to describe its settings. A retention of -1 is unlimited. */
+  cleanup: string | null;
+  retention_ms: number | null;
+  retention_bytes: number | null;
 };
 /** What a leader says about a partition that uses the bucket. */
 export type Remote = {
@@ -283,6 +287,7 @@ export type Answers = {
   subject: { allowed: Operations; topic: string | null };
   groups: Incomplete & { groups: Group[] };
   group: GroupDetails;
+  "lag-history": Incomplete & { samples: (Lag & { time: number })[] };
   "group-settings": Setting[];
   letters:
     | { topic: null }

@@ -51,6 +51,12 @@ struct MachineReader {
 
 impl Coordinated {
     pub(super) fn read(shell: &Shell) -> Self {
+        let max_bytes = (free_for_buffers() / PAGE_MEMORY_FACTOR).clamp(scaled(GROUP_SERIES_BYTES), GROUP_SERIES_BYTES);
+        Self::read_at_most(shell, max_bytes)
+    }
+
+    /// Reads the groups whose lines would take up to so many bytes.
+    pub(super) fn read_at_most(shell: &Shell, max_bytes: usize) -> Self {
         let image = shell.image();
         let wall = shell.clock().earliest();
         let mut reader = MachineReader { wait_left: COORDINATOR_WAIT, blocked: BTreeSet::new() };
@@ -62,7 +68,6 @@ impl Coordinated {
                 ranked.extend(machine.summaries(&image).map(|summary| RankedGroup::of(&summary, position)));
             });
         }
-        let max_bytes = (free_for_buffers() / PAGE_MEMORY_FACTOR).clamp(scaled(GROUP_SERIES_BYTES), GROUP_SERIES_BYTES);
         let omitted_groups = keep_newest(&mut ranked, max_bytes);
 
         let mut groups = Vec::new();

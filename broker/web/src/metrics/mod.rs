@@ -3,6 +3,8 @@
 mod coordinators;
 mod disk;
 pub(crate) mod lag;
+#[cfg(feature = "console")]
+pub(crate) mod lag_samples;
 mod limits;
 mod mirrors;
 mod prefix_limits;

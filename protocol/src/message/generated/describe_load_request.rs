@@ -7,11 +7,12 @@ use crate::message::prelude::*;
 #[expect(missing_docs, reason = "the names are Kafka's")]
 pub struct DescribeLoadRequest {
     pub since_ms: i64,
+    pub group: Option<String>,
 }
 
 impl Default for DescribeLoadRequest {
     fn default() -> Self {
-        Self { since_ms: Default::default() }
+        Self { since_ms: Default::default(), group: None }
     }
 }
 
@@ -23,8 +24,10 @@ impl DescribeLoadRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.group = inner.nullable_string(flexible)?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -36,7 +39,24 @@ impl DescribeLoadRequest {
         let flexible = true;
         writer.i64(self.since_ms);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.group.is_none()) {
+                tags.add(0, |inner| {
+                    match &self.group {
+                        None => {
+                            inner.null_string(flexible);
+                        }
+                        Some(inside) => {
+                            inner.string(inside, flexible)?;
+                        }
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.group.is_none()) {
+            return Err(EncodeError::missing("group", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -48,6 +68,7 @@ impl DescribeLoadRequest {
     pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
         let mut value = Self::default();
         value.since_ms = chance.i64();
+        value.group = chance.option(true, |chance| chance.string());
         let _ = (&chance, version);
         value
     }

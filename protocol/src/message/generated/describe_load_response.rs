@@ -9,11 +9,17 @@ pub struct DescribeLoadResponse {
     pub throttle_time_ms: i32,
     pub error_code: i16,
     pub samples: Vec<LoadSample>,
+    pub lags: Vec<LagSample>,
 }
 
 impl Default for DescribeLoadResponse {
     fn default() -> Self {
-        Self { throttle_time_ms: Default::default(), error_code: Default::default(), samples: Default::default() }
+        Self {
+            throttle_time_ms: Default::default(),
+            error_code: Default::default(),
+            samples: Default::default(),
+            lags: Default::default(),
+        }
     }
 }
 
@@ -27,8 +33,10 @@ impl DescribeLoadResponse {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.lags = inner.array(flexible, 40, |reader| LagSample::read(reader, version))?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -45,7 +53,20 @@ impl DescribeLoadResponse {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.lags.is_empty()) {
+                tags.add(0, |inner| {
+                    inner.array_length(self.lags.len(), flexible)?;
+                    for element in &self.lags {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.lags.is_empty()) {
+            return Err(EncodeError::missing("lags", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -59,6 +80,7 @@ impl DescribeLoadResponse {
         value.throttle_time_ms = chance.i32();
         value.error_code = chance.i16();
         value.samples = chance.array(|chance| LoadSample::draw(chance, version));
+        value.lags = chance.array(|chance| LagSample::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -147,6 +169,74 @@ impl LoadSample {
         value.produce_us = chance.i64();
         value.connections = chance.i64();
         value.free_bytes = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `LagSample`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct LagSample {
+    pub time_ms: i64,
+    pub topic_id: Uuid,
+    pub records: i64,
+    pub age_ms: i64,
+}
+
+impl Default for LagSample {
+    fn default() -> Self {
+        Self {
+            time_ms: Default::default(),
+            topic_id: Default::default(),
+            records: Default::default(),
+            age_ms: Default::default(),
+        }
+    }
+}
+
+impl LagSample {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.time_ms = reader.i64()?;
+        value.topic_id = reader.uuid()?;
+        value.records = reader.i64()?;
+        value.age_ms = reader.i64()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i64(self.time_ms);
+        writer.uuid(self.topic_id);
+        writer.i64(self.records);
+        writer.i64(self.age_ms);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl LagSample {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.time_ms = chance.i64();
+        value.topic_id = chance.uuid();
+        value.records = chance.i64();
+        value.age_ms = chance.i64();
         let _ = (&chance, version);
         value
     }

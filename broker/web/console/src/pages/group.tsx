@@ -1,6 +1,6 @@
 // One group: its lag, partitions and members. A share group also has dead letters and settings.
 
-import { type GroupDetails, type GroupPartition, type Member, send } from "../api";
+import { type GroupDetails, type GroupPartition, type Lag, type Member, send } from "../api";
 import { count, duration, number, numbered, UNKNOWN } from "../format";
 import { useLoad, useTrail } from "../load";
 import { go, link } from "../router";
@@ -45,8 +45,12 @@ export function NextRecords({ topic, partition, offset }: GroupPartition) {
   );
 }
 
-export function LagCharts({ partitions }: { partitions: GroupPartition[] }) {
-  const trail = useTrail(partitions, lagOf);
+/** The nodes remember the last hour. The page adds finer points while it is open. */
+export function LagCharts({ group, partitions }: { group: string; partitions: GroupPartition[] }) {
+  const live = useTrail(partitions, lagOf);
+  const history = useLoad("lag-history", { group }, 30_000).data?.samples ?? [];
+  const earlier = history.filter(({ time }) => time < (live[0]?.[0] ?? Number.POSITIVE_INFINITY));
+  const trail = [...earlier.map((sample): [number, Lag] => [sample.time, sample]), ...live];
   const times = trail.map(([at]) => at);
   return (
     <div class="grid">
@@ -136,7 +140,7 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
           "Lag in time": duration(lag.ms),
         }}
       />
-      <LagCharts partitions={group.partitions} />
+      <LagCharts group={name} partitions={group.partitions} />
       <Card title="Partitions">
         <Partitions {...group} />
       </Card>

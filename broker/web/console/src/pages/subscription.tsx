@@ -57,7 +57,7 @@ const COLUMNS: Column<SubscriptionPartition>[] = [
   },
 ];
 
-function Delivery({ subscription: { state, partitions } }: Props) {
+function Delivery({ subscription: { name, state, partitions } }: Props) {
   const lag = lagOf(partitions);
   const worst = partitions.filter(({ delivery }) => delivery?.state === state);
   const error = !["delivering", "paused"].includes(state) && worst[0]?.delivery?.last_error;
@@ -76,7 +76,7 @@ function Delivery({ subscription: { state, partitions } }: Props) {
           "Lag in time": duration(lag.ms),
         }}
       />
-      <LagCharts partitions={partitions} />
+      <LagCharts group={name} partitions={partitions} />
       <Card title="Partitions">
         <Table
           rows={partitions}

@@ -1,7 +1,7 @@
 // The list of topics.
 
 import { send, type Topic } from "../api";
-import { count, matches, size } from "../format";
+import { count, duration, matches, size, UNKNOWN } from "../format";
 import { useLoad } from "../load";
 import { go, useParameter } from "../router";
 import { useAllowed } from "../session";
@@ -18,12 +18,27 @@ function State({ leaderless, under_replicated }: Topic) {
   return <Badge tone="good">in sync</Badge>;
 }
 
+/** Retention only applies to a topic whose cleanup policy includes `delete`. */
+function retention({ cleanup, retention_ms, retention_bytes }: Topic): string {
+  if (!cleanup?.includes("delete")) return UNKNOWN;
+  const limits = [];
+  if (retention_ms !== -1) limits.push(duration(retention_ms));
+  if (retention_bytes !== -1) limits.push(`${size(retention_bytes)} per partition`);
+  return limits.join(" or ") || "unlimited";
+}
+
 export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; throughput: Throughput; empty: string }) {
   const hasTiered = topics.some((topic) => topic.remote_bytes !== null);
   const columns: Column<Topic>[] = [
     { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
     numbers("Partitions", (topic) => topic.partitions),
     numbers("Replicas", (topic) => topic.replicas),
+    { title: "Cleanup", sort: ({ cleanup }) => cleanup ?? "", cell: ({ cleanup }) => cleanup ?? UNKNOWN },
+    {
+      title: "Retention",
+      sort: ({ retention_ms }) => (retention_ms === -1 ? Number.MAX_VALUE : retention_ms),
+      cell: retention,
+    },
     numbers("Records", (topic) => topic.records),
     numbers("Size", (topic) => topic.bytes, size),
     ...(hasTiered ? [numbers<Topic>("In the bucket", (topic) => topic.remote_bytes, size)] : []),

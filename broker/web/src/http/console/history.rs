@@ -59,7 +59,7 @@ pub(super) async fn of_cluster(caller: Caller) -> Answer {
     let since_ms = shell.clock().wall.0 - HISTORY_SAMPLES as i64 * INTERVAL_MS;
     let deadline = tokio::time::Instant::now() + PART_WAIT;
     let ask = async |node_id: i32| {
-        let request = call(&client, Target::Broker(node_id), 0, |_| DescribeLoadRequest { since_ms });
+        let request = call(&client, Target::Broker(node_id), 0, |_| DescribeLoadRequest { since_ms, group: None });
         part(deadline, &format!("the charts of node {node_id}"), request).await
     };
 

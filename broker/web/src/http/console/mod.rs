@@ -13,6 +13,7 @@ mod dead_letters;
 mod files;
 mod groups;
 mod history;
+mod lag_history;
 mod limits;
 mod mirrors;
 mod nodes;
@@ -45,6 +46,7 @@ const DONE: Changed = Ok(StatusCode::NO_CONTENT);
 /// Returns the routes, and starts to record the history for the charts.
 pub(super) fn router(port: &Port) -> Router<Port> {
     tokio::spawn(history::record(port.clone()));
+    tokio::spawn(lag_history::record(port.clone()));
     let api = Router::new()
         .route("/health", get(cluster::health))
         .route("/allowed", get(allowed::overview))
@@ -62,6 +64,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/setting-warnings", get(topics::setting_warnings))
         .route("/groups", get(groups::list))
         .route("/group", get(groups::describe).delete(groups::delete))
+        .route("/lag-history", get(lag_history::of_group))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))
         .route("/group-settings", get(groups::settings).post(groups::change_setting))
         .route("/letters", get(dead_letters::list).post(dead_letters::resend))

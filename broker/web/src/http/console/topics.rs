@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use futures_util::future::join_all;
 use highwater_client::admin::{
-    Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, RemotePartition, ResourceType,
+    Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
 };
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::status;
@@ -104,11 +104,16 @@ pub(super) async fn list(caller: Caller) -> Answer {
     let logs = Logs::of(&admin, &topics).await;
     let mut answer = json!({ "time": time, "missing": logs.missing });
     // `json!` would copy the list.
-    answer["topics"] = topics.iter().map(|topic| describe_topic(topic, &logs)).collect();
+    answer["topics"] = topics.iter().map(|topic| describe_topic(&caller, topic, &logs)).collect();
     Ok(Json(answer))
 }
 
-fn describe_topic(topic: &Topic, logs: &Logs) -> Value {
+fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> Value {
+    let node = &caller.shell.node;
+    let may_see_settings = caller.allows(Operation::DescribeConfigs, ResourceType::Topic, &topic.name);
+    let config =
+        may_see_settings.then(|| node.image().topic_config(&topic.name, node.identity().node_id, node.static_config()));
+
     let partitions = &topic.partitions;
     let leaderless = partitions.iter().filter(|partition| partition.leader < 0).count();
     let under_replicated = partitions.iter().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
@@ -133,6 +138,9 @@ fn describe_topic(topic: &Topic, logs: &Logs) -> Value {
         "bytes": bytes,
         "local_records": local_records,
         "remote_bytes": logs.remote.bytes_of(&topic.name),
+        "cleanup": config.as_ref().map(|config| Vec::from_iter(config.cleanup_policy.iter().cloned()).join(", ")),
+        "retention_ms": config.as_ref().map(|config| config.retention_ms),
+        "retention_bytes": config.as_ref().map(|config| config.retention_bytes),
     })
 }
 

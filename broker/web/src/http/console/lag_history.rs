@@ -1,0 +1,79 @@
+//! The lag of a group over the last hour. Each node measures the groups that it coordinates, at the same times of the clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use highwater_client::embedded::{Target, call};
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::message::DescribeLoadRequest;
+use highwater_protocol::message::describe_load_response::LagSample;
+use highwater_services::base::lag_history::INTERVAL;
+use serde_json::{Value, json};
+use tokio::time::{Instant, timeout};
+
+use super::limits::PART_WAIT;
+use super::{Answer, Caller, HttpError, Json, Query, note_missing, part, required};
+use crate::http::Port;
+use crate::metrics::lag_samples;
+
+const INTERVAL_MS: i64 = INTERVAL.as_millis() as i64;
+
+/// Returns the lag in the topics that the caller may describe. It asks all nodes, because the coordinator may have moved.
+pub(super) async fn of_group(caller: Caller, query: Query) -> Answer {
+    let group = required(&query, "group")?;
+    let mut missing = BTreeSet::new();
+    if !caller.allows(Operation::Describe, ResourceType::Group, group) {
+        return Ok(Json(json!({ "samples": [], "missing": missing })));
+    }
+
+    let client = caller.shell.own_client().await.map_err(HttpError::busy)?;
+    let deadline = Instant::now() + PART_WAIT;
+    let ask = async |node_id: i32| {
+        let request = |_| DescribeLoadRequest { since_ms: i64::MAX, group: Some(group.to_owned()) };
+        part(deadline, &format!("the charts of node {node_id}"), call(&client, Target::Broker(node_id), 0, request))
+            .await
+    };
+    let image = caller.shell.image();
+    let nodes: Vec<i32> = image.brokers.keys().copied().collect();
+
+    // While a coordinator moves, two nodes may measure the same topic.
+    let mut samples = BTreeMap::new();
+    for answer in join_all(nodes.into_iter().map(ask)).await {
+        let lags = note_missing(answer, &mut missing).into_iter().flat_map(|response| response.lags);
+        samples.extend(lags.map(|sample| ((sample.time_ms, sample.topic_id), sample)));
+    }
+    let visible = samples.into_values().filter(|sample| {
+        let topic = image.topic_by_id(sample.topic_id);
+        topic.is_some_and(|topic| caller.allows(Operation::Describe, ResourceType::Topic, &topic.name))
+    });
+    Ok(Json(json!({ "samples": sums(&visible.collect::<Vec<_>>()), "missing": missing })))
+}
+
+/// Adds up the topics of each time.
+fn sums(samples: &[LagSample]) -> Vec<Value> {
+    let mut sums = Vec::new();
+    for topics in samples.chunk_by(|one, other| one.time_ms == other.time_ms) {
+        let records = topics.iter().fold(0_i64, |sum, topic| sum.saturating_add(topic.records));
+        let age_ms = topics.iter().map(|topic| topic.age_ms).max().filter(|age_ms| *age_ms >= 0);
+        sums.push(json!({ "time": topics[0].time_ms, "records": records, "ms": age_ms }));
+    }
+    sums
+}
+
+/// Measures until the node stops.
+pub(super) async fn record(mut port: Port) {
+    loop {
+        let now_ms = port.shell().map_or(0, |shell| shell.clock().wall.0);
+        let pause_ms = INTERVAL_MS - now_ms.rem_euclid(INTERVAL_MS);
+        if timeout(Duration::from_millis(pause_ms.unsigned_abs()), port.stopping.changed()).await.is_ok() {
+            return;
+        }
+        if let Ok(shell) = port.shell()
+            && now_ms > 0
+            && let Ok(samples) = lag_samples::measure(shell, now_ms + pause_ms).await
+        {
+            shell.lag_history.lock().add(samples);
+        }
+    }
+}
