@@ -15,6 +15,7 @@ mod differences;
 pub mod health;
 pub mod json;
 pub mod mirror;
+pub mod node_keys;
 pub mod partitions;
 pub mod position;
 pub mod prefix_limits;

@@ -42,6 +42,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use highwater_client::suggestion::nearest;
+use highwater_common::node_keys::KEYS;
 use highwater_common::units;
 use highwater_core::config::{Settings, check, find, table};
 
@@ -60,7 +61,7 @@ pub use self::proxy::ProxySettings;
 pub use self::push::{ALLOW as PUSH_ALLOW, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PushSettings};
 pub(crate) use self::push::{Destination, Hosts};
 pub use self::raw::RawConfig;
-use self::raw::{KEYS, list_items};
+use self::raw::list_items;
 use self::security::ENFORCE;
 pub use self::security::{LoginSettings, Password, SaslMechanism, SecuritySettings};
 pub use self::sso::{SsoClient, SsoSettings};

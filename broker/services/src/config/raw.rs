@@ -6,60 +6,7 @@ use std::path::PathBuf;
 
 use highwater_core::config::{Settings, find, table};
 
-use super::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
-use super::security::ENFORCE;
-use super::{ConfigError, KafkaOnlySettings, MIRROR_ALLOW, http, https_proxy, proxy, push, sso};
-
-/// Highwater's own keys, as written in the file. In variables, `__` replaces the dot.
-pub(super) const KEYS: &[&str] = &[
-    "audit.events",
-    "audit.to",
-    "cluster.nodes",
-    "cluster.topics",
-    http::HOSTS,
-    http::METRICS,
-    http::OPEN,
-    http::ORIGINS,
-    http::TRUST_LOCAL,
-    "node.id",
-    "node.dir",
-    "node.volumes",
-    "node.kafka",
-    "node.http",
-    "node.peer",
-    "node.advertise",
-    "node.external",
-    "node.rack",
-    "node.registry",
-    "log.format",
-    "log.level",
-    proxy::ADDRESSES,
-    proxy::LISTENERS,
-    https_proxy::HTTPS_PROXY,
-    push::ALLOW,
-    push::CA_FILE,
-    MIRROR_ALLOW,
-    push::MIRROR_IAM_HOSTS,
-    ADMIN,
-    ADMIN_PASSWORD,
-    // Variables of Bitnami's image are kept under their own names.
-    USERS,
-    PASSWORDS,
-    BROKER_USER,
-    BROKER_PASSWORD,
-    ENFORCE,
-    sso::CLIENT_ID,
-    sso::CLIENT_SECRET_FILE,
-    sso::DEVICE_CLIENT_ID,
-    sso::GROUPS_CLAIM,
-    sso::ISSUER,
-    sso::PROMPT,
-    sso::RENEWAL_MS,
-    sso::SCOPES,
-    sso::SESSION_MS,
-    sso::URL,
-    "tls.dir",
-];
+use super::{ConfigError, KEYS, KafkaOnlySettings};
 
 /// Kafka's settings that mean the same as one of our own keys.
 const ALIASES: &[(&str, &str)] = &[

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigEntry, ConfigResource};
 use highwater_client::suggestion;
-use highwater_common::cleanup;
+use highwater_common::{cleanup, node_keys};
 use serde_json::json;
 
 use crate::failure::Failure;
@@ -115,10 +115,7 @@ async fn check(
             match entry.documentation.as_deref().and_then(|text| text.strip_prefix(NO_EFFECT)) {
                 Some(why) if entry.is_read_only => return Err(Failure::Usage(format!("{name} has no effect{why}"))),
                 Some(why) if value.is_some() => notes.extend([format!("{name} has no effect{why}")]),
-                None if entry.is_read_only => {
-                    let what = "change it in the configuration of each node, and restart one after the other";
-                    return Err(Failure::Usage(format!("{name} needs a restart: {what}")));
-                }
+                None if entry.is_read_only => return Err(needs_restart(name)),
                 None if SettingSource::of(entry) == SettingSource::Broker && !brokers.are_named => {
                     let undo = format!("highwater cluster config {broker} --unset {name}");
                     notes.insert(format!("node {broker} keeps its own value of {name}; to remove it, run `{undo}`"));
@@ -130,11 +127,17 @@ async fn check(
     Ok(notes)
 }
 
+fn needs_restart(name: &str) -> Failure {
+    let advice = "change it in the configuration of each node, and restart one after the other";
+    Failure::Usage(format!("{name} needs a restart: {advice}"))
+}
+
 /// Finds a setting. Returns `None` for those that Apache Kafka accepts, but does not list.
 fn find<'a>(known: &'a [ConfigEntry], name: &str) -> Result<Option<&'a ConfigEntry>, Failure> {
     let is_unlisted = name.starts_with("listener.name.")
         || matches!(name.strip_suffix(".replication.throttled.rate"), Some("leader" | "follower"));
     match known.iter().find(|entry| entry.name == name) {
+        None if node_keys::KEYS.contains(&name) => Err(needs_restart(name)),
         None if !is_unlisted => {
             let names = known.iter().map(|entry| entry.name.as_str()).chain([LOG_LEVEL]);
             let hint = suggestion::nearest(name, names).map(|near| format!(": did you mean {near}?"));
