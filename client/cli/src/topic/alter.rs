@@ -1,8 +1,8 @@
-//! `topic alter`: changes the settings of topics.
+//! `topic alter`: changes the settings of topics, or their number of partitions.
 
 use highwater_client::Client;
 use highwater_client::admin::{ConfigChange, ConfigResource};
-use highwater_common::cleanup;
+use highwater_common::{cleanup, units};
 use serde_json::json;
 
 use super::{pair, setting};
@@ -46,23 +46,36 @@ struct TopicChanges {
     /// Remove a value from a setting that is a list.
     #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
     subtract: Vec<(String, String)>,
+    /// Add partitions up to this total, as `topic add-partitions --to` does.
+    #[arg(short, long, value_name = "N", value_parser = units::number::<i32>(1))]
+    partitions: Option<i32>,
 }
 
-/// Runs `topic alter`. Each topic gets all changes or none.
+/// Runs `topic alter`. The cluster checks all changes of a topic before it gets any.
 pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
+    let admin = client.admin();
+    let partitions = arguments.changes.partitions;
     let changes = arguments.changes.list();
     for name in &arguments.topics.all() {
         let resource = ConfigResource::Topic(name.clone());
-        check_names(&client, &resource, &changes).await?;
-        let warnings = cleanup::warnings(&client.admin(), &[(&resource, &changes)], now_ms()).await;
-        if !warnings.is_empty() {
-            // A change that the cluster rejects deletes nothing.
-            client.admin().alter_configs(&resource, &changes, true).await?;
+        if let Some(total) = partitions {
+            admin.create_partitions(name, total, true).await?;
         }
-        confirm::despite(&warnings, &format!("change topic {name}"), arguments.yes || arguments.dry_run)?;
+        if !changes.is_empty() {
+            check_names(&client, &resource, &changes).await?;
+            let warnings = cleanup::warnings(&admin, &[(&resource, &changes)], now_ms()).await;
+            if !warnings.is_empty() {
+                // A change that the cluster rejects deletes nothing.
+                admin.alter_configs(&resource, &changes, true).await?;
+            }
+            confirm::despite(&warnings, &format!("change topic {name}"), arguments.yes || arguments.dry_run)?;
+            admin.alter_configs(&resource, &changes, arguments.dry_run).await?;
+        }
+        if let Some(total) = partitions.filter(|_| !arguments.dry_run) {
+            admin.create_partitions(name, total, false).await?;
+        }
 
-        client.admin().alter_configs(&resource, &changes, arguments.dry_run).await?;
         let object = json!({ "topic": name, "result": "changed", "dry_run": arguments.dry_run });
         let sentence = format!("{} {name}", if arguments.dry_run { "could change" } else { "changed" });
         output::changed(arguments.json, &object, &sentence)?;

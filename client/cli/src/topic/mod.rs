@@ -27,7 +27,7 @@ pub enum Topic {
     Describe(describe::DescribeArguments),
     /// Create topics.
     Create(create::CreateArguments),
-    /// Change the settings of topics.
+    /// Change the settings of topics, or add partitions.
     Alter(alter::AlterArguments),
     /// Add partitions to a topic.
     AddPartitions(add_partitions::AddPartitionsArguments),
