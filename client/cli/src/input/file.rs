@@ -1,13 +1,14 @@
 //! A file that an argument names, or standard input. A regular one can be read several times.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, ErrorKind, Result, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Result, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{container, text};
 use crate::failure::Failure;
+use crate::progress::Progress;
 
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -17,22 +18,32 @@ pub(crate) struct InputFile {
     path: Option<PathBuf>,
     /// Where a regular file begins. Another program may have read a part of standard input.
     start: Option<u64>,
+    /// The bytes of a regular file from there on, before any decompression.
+    pub(crate) bytes: Option<u64>,
+    /// Counts the bytes of the next readings.
+    pub(crate) progress: Progress,
 }
+
+/// A file whose bytes are counted as they are read.
+struct CountedFile(File, Progress);
 
 impl InputFile {
     /// `-` is standard input. This does not open a file, since a named pipe would wait for its writer.
     pub(crate) fn find(path: &Path) -> std::result::Result<Self, Failure> {
         if path.as_os_str() == "-" {
             let mut stdin = standard_input()?;
-            let start = if stdin.metadata()?.is_file() { Some(stdin.stream_position()?) } else { None };
-            return Ok(Self { name: "stdin".into(), path: None, start });
+            let metadata = stdin.metadata()?;
+            let start = if metadata.is_file() { Some(stdin.stream_position()?) } else { None };
+            let bytes = start.map(|start| metadata.len().saturating_sub(start));
+            return Ok(Self { name: "stdin".into(), path: None, start, bytes, progress: Progress::default() });
         }
-        let file = Self { name: path.display().to_string().into(), path: Some(path.to_owned()), start: None };
+        let name = path.display().to_string().into();
+        let file = Self { name, path: Some(path.to_owned()), start: None, bytes: None, progress: Progress::default() };
         let metadata = path.metadata().map_err(|error| file.failure(&error))?;
         if metadata.is_dir() {
             return Err(file.failure(&ErrorKind::IsADirectory.into()));
         }
-        Ok(Self { start: metadata.is_file().then_some(0), ..file })
+        Ok(Self { start: metadata.is_file().then_some(0), bytes: metadata.is_file().then_some(metadata.len()), ..file })
     }
 
     pub(crate) fn is_regular(&self) -> bool {
@@ -45,13 +56,21 @@ impl InputFile {
         if let Some(start) = self.start {
             file.seek(SeekFrom::Start(start))?;
         }
-        let source = Box::new(BufReader::with_capacity(BUFFER_BYTES, file));
+        let source = Box::new(BufReader::with_capacity(BUFFER_BYTES, CountedFile(file, self.progress.clone())));
         if is_text { container::unpacked(source).and_then(text::decoded) } else { Ok(source) }
     }
 
     pub(super) fn failure(&self, error: &std::io::Error) -> Failure {
         let text = format!("{}: {error}", self.name);
         if error.kind() == ErrorKind::NotFound { Failure::NotFound(text) } else { Failure::Error(text) }
+    }
+}
+
+impl Read for CountedFile {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
+        let count = self.0.read(buffer)?;
+        self.1.add_bytes(count as u64);
+        Ok(count)
     }
 }
 

@@ -228,7 +228,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     if files.is_err() {
         Report::default().print(&arguments)?;
     }
-    let files = files?;
+    let mut files = files?;
     if !is_checked_now {
         // A topic that does not exist yet has no context for its schemas.
         encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
@@ -242,7 +242,9 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let is_typed = arguments.is_stdin_read() && std::io::stdin().is_terminal();
     let progress = (!arguments.quiet && !is_typed).then(|| Progress::start("records", None));
     let (progress, line) = progress.unzip();
-    let reporter = DelayReporter { producer: producer.clone(), progress: progress.unwrap_or_default(), reported: None };
+    let progress = progress.unwrap_or_default();
+    count_bytes(&mut files, &progress);
+    let reporter = DelayReporter { producer: producer.clone(), progress, reported: None };
     let report = tokio::spawn(collect_deliveries(waiting, reporter, tracker, Arc::clone(&has_outage)));
 
     let sender = RecordSender {
@@ -270,6 +272,15 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     }
     read?;
     report.result()
+}
+
+/// Shows the progress in bytes, unless an input is a pipe.
+fn count_bytes(files: &mut [Records<'_>], progress: &Progress) {
+    let Some(total) = files.iter().map(|records| records.file.bytes).sum() else { return };
+    progress.set_total_bytes(total);
+    for records in files {
+        records.file.progress = progress.clone();
+    }
 }
 
 /// Without schemas, it also works without a cluster.

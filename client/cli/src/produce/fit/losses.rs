@@ -74,8 +74,9 @@ impl Losses {
 
 pub(super) fn expiry_warning(topic: &str, rules: &TopicRules, records: &str) -> String {
     let retention = units::exact_duration(rules.cleanup.retention_ms.expect("a record has expired"));
+    let command = if rules.is_new { format!("create {topic} -c") } else { format!("alter {topic} --set") };
     format!(
         "retention may delete {records} within minutes, because {topic} keeps each for {retention} from its timestamp: to keep them, \
-         first run `highwater topic alter {topic} --set retention.ms=-1`"
+         first run `highwater topic {command} retention.ms=-1`"
     )
 }
