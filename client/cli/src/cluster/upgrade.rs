@@ -15,7 +15,7 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 12] = [
+const FEATURES: [&str; 15] = [
     "users, ACLs and quotas",
     "transactions",
     "adding, draining, removing and balancing nodes",
@@ -28,6 +28,9 @@ const FEATURES: [&str; 12] = [
     "earlier backups",
     "cheaper acknowledgements of queues",
     "more idempotent producers in a partition",
+    "restoring a deleted topic with its groups",
+    "limits for teams, and user groups",
+    "renewed console sessions, and tokens for mirrors",
 ];
 /// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
 const KAFKA_FEATURES: [(&str, &str); 2] =
