@@ -169,7 +169,8 @@ enum CommandError {
 }
 
 fn main() -> ExitCode {
-    let arguments = Arguments::try_parse().unwrap_or_else(|error| with_tip(error).exit());
+    highwater_cli::complete_if_asked(Arguments::command);
+    let arguments = Arguments::try_parse().unwrap_or_else(|error| explained(error).exit());
     let done = match arguments.verb {
         Verb::Serve(arguments) => serve(&arguments, None),
         Verb::Dev { count, node } => serve(&node, Some(count)),
@@ -196,11 +197,14 @@ fn run_client(verb: highwater_cli::Verb) -> ExitCode {
             "highwater: warning: this command is an unoptimized build, which limits the load; measure with a release build"
         );
     }
-    verb.run(Arguments::command)
+    verb.run()
 }
 
-/// Says where an option goes that stands before the command.
-fn with_tip(mut error: clap::Error) -> clap::Error {
+/// Lays out the help, which only then takes its time, or says where an option goes that stands before the command.
+fn explained(mut error: clap::Error) -> clap::Error {
+    if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand) {
+        return highwater_cli::with_help(Arguments::command()).try_get_matches().err().unwrap_or(error);
+    }
     let starts_with_option = std::env::args_os().nth(1).is_some_and(|first| first.as_encoded_bytes().starts_with(b"-"));
     if error.kind() == ErrorKind::UnknownArgument && starts_with_option {
         let tip = "options go after the command, as in `highwater topic list -b HOST`";

@@ -15,6 +15,7 @@ use crate::{password, saved_login};
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// Stands for the CAs of the operating system.
 pub(crate) const SYSTEM: &str = "system";
+const HEADING: &str = "Connection";
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
 /// How to connect to the cluster.
@@ -24,28 +25,36 @@ pub(crate) struct Connect {
     #[arg(short, long, alias = "bootstrap-server", value_name = "HOST[:PORT]", env = "HIGHWATER_BOOTSTRAP")]
     // The value may be a URL with a password.
     #[arg(hide_env_values = true)]
+    #[arg(help_heading = HEADING)]
     pub(crate) bootstrap: Option<String>,
     /// Connect with TLS, and use ca.crt, tls.crt and tls.key in this directory. `system` trusts the CAs of the operating system.
     #[arg(long, value_name = "DIR", env = "HIGHWATER_TLS", num_args = 0..=1, default_missing_value = SYSTEM)]
+    #[arg(help_heading = HEADING)]
     tls: Option<PathBuf>,
     /// Expect this name in the certificates of nodes, and not the host that the client connects to.
     #[arg(long, value_name = "NAME", env = "HIGHWATER_TLS_SERVER_NAME")]
+    #[arg(help_heading = HEADING)]
     tls_server_name: Option<String>,
     /// Log in as this user. The password comes from --password-file, HIGHWATER_PASSWORD or the terminal.
     // Commands have users of their own.
     #[arg(id = "login", long = "user", value_name = "NAME", env = "HIGHWATER_USER")]
+    #[arg(help_heading = HEADING)]
     user: Option<String>,
     /// Read the password from this file.
     #[arg(long, value_name = "FILE", env = "HIGHWATER_PASSWORD_FILE")]
+    #[arg(help_heading = HEADING)]
     password_file: Option<PathBuf>,
     /// Log in with the token in this file.
     #[arg(long, value_name = "FILE", env = "HIGHWATER_TOKEN_FILE")]
+    #[arg(help_heading = HEADING)]
     token_file: Option<PathBuf>,
     /// Read client properties from this file, as Kafka's tools do.
     #[arg(long, visible_alias = "config", value_name = "FILE")]
+    #[arg(help_heading = HEADING)]
     command_config: Option<PathBuf>,
     /// Set a client property by its name in Java or librdkafka.
     #[arg(short = 'X', value_name = "KEY=VALUE")]
+    #[arg(help_heading = HEADING)]
     property: Vec<String>,
     /// The password that was asked for: once, although some commands connect again.
     #[arg(skip)]
@@ -212,6 +221,11 @@ impl Connect {
             }
         };
         Ok(Some(Sasl::password(user, password)))
+    }
+
+    /// Whether connecting would ask for a password at the terminal.
+    pub(crate) fn needs_prompt(&self) -> bool {
+        self.user.as_ref().is_some_and(|user| !user.is_empty()) && matches!(self.password(), Ok(None))
     }
 
     /// Returns the password, if a flag or a variable has it.

@@ -30,6 +30,7 @@ mod failure;
 mod format;
 mod generate;
 mod group;
+mod help;
 mod input;
 mod kinds;
 mod kubernetes;
@@ -68,7 +69,9 @@ mod whoami;
 use std::future::Future;
 use std::process::ExitCode;
 
+pub use completion::complete_if_asked;
 use failure::Failure;
+pub use help::with_help;
 
 /// Threads for the client's tasks. The main thread reads and writes files.
 const WORKERS: usize = 2;
@@ -122,7 +125,7 @@ pub enum Verb {
     Login(login::LoginArguments),
     /// End the login of `highwater login`.
     Logout(login::LogoutArguments),
-    /// Show who you are at the cluster, your groups and your rights.
+    /// Show who you are at the cluster, your groups and your permissions.
     Whoami(whoami::WhoamiArguments),
     /// List, add, remove and check ACLs.
     #[command(subcommand)]
@@ -169,10 +172,10 @@ pub enum Verb {
 }
 
 impl Verb {
-    /// Runs the command and returns its exit status. Only `completion` calls `command_line`, which takes milliseconds.
-    pub fn run(self, command_line: fn() -> clap::Command) -> ExitCode {
+    /// Runs the command and returns its exit status.
+    pub fn run(self) -> ExitCode {
         let named = misspelling::Named::of(&self);
-        match self.execute(command_line) {
+        match self.execute() {
             Ok(()) => ExitCode::SUCCESS,
             Err(mut failed) => {
                 if let Some(named) = named {
@@ -186,7 +189,7 @@ impl Verb {
         }
     }
 
-    fn execute(self, command_line: fn() -> clap::Command) -> Result<(), Failure> {
+    fn execute(self) -> Result<(), Failure> {
         match self {
             Self::Topic(topic) => block_on(topic::run(topic)),
             Self::Topics(arguments) => block_on(topic::list(arguments)),
@@ -222,7 +225,7 @@ impl Verb {
             Self::Generate(generate) => generate::run(generate),
             Self::Kubernetes(step) => block_on(kubernetes::run(step)),
             Self::Bench(bench) => bench::run(&bench),
-            Self::Completion(arguments) => completion::run(arguments, command_line()),
+            Self::Completion(arguments) => completion::run(arguments),
             Self::Version(arguments) => version::run(arguments),
         }
     }

@@ -50,8 +50,6 @@ The exit status is 4 if the topic does not continue the table: the message says 
 #[command(after_help = EXAMPLES)]
 pub struct ArchiveArguments {
     #[command(flatten)]
-    pub(crate) connect: Connect,
-    #[command(flatten)]
     pub(crate) topic: TopicName,
     /// Write the table to this folder, or to s3://BUCKET/PREFIX.
     #[arg(long, value_name = "PLACE", required_unless_present = "catalog", conflicts_with = "catalog")]
@@ -92,6 +90,8 @@ pub struct ArchiveArguments {
     json: bool,
     #[command(flatten)]
     pub(crate) place: PlaceFlags,
+    #[command(flatten)]
+    pub(crate) connect: Connect,
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, Debug)]
