@@ -164,7 +164,8 @@ SUBJECTS = [
         ],
         install="tests/kubernetes/install --helm",
     ),
-    Subject("manual", ["tests/manual/run"], [f"{OTHER_CHECKOUT} tests/manual/run"]),
+    # The quick start for Go is compiled without a network.
+    Subject("manual", ["tests/manual/run"], [f"{OTHER_CHECKOUT} tests/manual/run"], install="go -C tests/interop/go mod download"),
     # Packages are built from a release, which takes too long for a short form.
     Subject(
         "install",
