@@ -55,7 +55,7 @@ struct Warning {
 }
 
 impl Report {
-    /// Adds a warning. `kind` is for scripts, and `docs/operate/backup.md` lists it.
+    /// Adds a warning. `kind` is for scripts, and `docs/reference/backups.md` lists it.
     pub(super) fn warn(&mut self, kind: &str, message: impl Into<String>) {
         self.warnings.push(Warning { kind: kind.to_owned(), message: message.into(), subjects: Vec::new() });
     }
