@@ -50,6 +50,13 @@ def tools(broker: Broker) -> Figures:
     return written | {f"consumer {key}": value for key, value in read.items()}
 
 
+def replicated_tools(broker: Broker) -> Figures:
+    """Writes a new topic of 100 partitions with a consumer at its tail. The nodes together store as much as one does in `tools`."""
+    name = topic(broker, 100, suffix=f"-{len(broker.topics)}")
+    records = int(TOOL_RECORDS * broker.seconds) // broker.nodes
+    return measured(broker, lambda: both_tools(broker, name, records))
+
+
 def both_tools(broker: Broker, name: str, records: int) -> Figures:
     with ThreadPoolExecutor() as threads:
         reading = threads.submit(consumer_tool, broker, name, records)
@@ -134,4 +141,10 @@ OPEN_MESSAGING = Case(
     [P50, P99, ("latency_ms_p99.9", "ms p99.9", 2, False)],
     keeps_servers=True, kafka_warm_up=3, surroundings=CLIENTS.stopped_afterwards,
 )  # fmt: skip
-CASES = [TOOLS, OPEN_MESSAGING]
+# The Java producer has acks=all by default, and `topic` puts a replica on each node.
+REPLICATED_TOOLS = Case(
+    "three replicas, 100 partitions, highest rate", "defaults", replicated_tools, [PRODUCER_MB_S, PRODUCER_CPU],
+    nodes=3, keeps_servers=True, kafka_warm_up=3,
+)  # fmt: skip
+REPLICATED_LATENCY = OPEN_MESSAGING._replace(name=f"three replicas, 100 partitions, {END_TO_END_RATE:,} records/s", nodes=3)
+CASES = [TOOLS, OPEN_MESSAGING, REPLICATED_TOOLS, REPLICATED_LATENCY]
