@@ -5,6 +5,7 @@ mod archive;
 mod backup;
 mod bucket_health;
 mod cleanup_changes;
+mod completion;
 mod control_characters;
 mod data_files;
 mod deleted_topics;
@@ -14,6 +15,7 @@ mod erasure;
 mod generate;
 mod groups;
 mod health;
+mod help;
 mod input;
 mod loading;
 mod login;
@@ -205,16 +207,8 @@ fn an_interrupted_benchmark_deletes_its_topic() {
     }
 }
 
-/// For a completion, a debug build also checks that the arguments of all commands fit together.
 #[test]
-fn completion_and_version_need_no_broker() {
-    for shell in ["bash", "zsh", "fish", "powershell", "elvish"] {
-        let done = finish(spawn(&["completion", shell], "127.0.0.1:1"), b"");
-        assert_eq!(done.code, OK, "{}", done.stderr);
-        for part in ["highwater", "add-partitions", "consume", "bootstrap"] {
-            assert!(done.text().contains(part), "the script for {shell} has no {part}");
-        }
-    }
+fn version_needs_no_broker() {
     let done = finish(spawn(&["version", "--json"], "127.0.0.1:1"), b"");
     assert_eq!(done.objects()[0]["version"], json!(env!("CARGO_PKG_VERSION")));
     let done = finish(spawn(&["--version"], "127.0.0.1:1"), b"");

@@ -15,7 +15,8 @@ use crate::{password, saved_login};
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// Stands for the CAs of the operating system.
 pub(crate) const SYSTEM: &str = "system";
-const HEADING: &str = "Connection";
+/// The heading of these flags in `--help`.
+pub(crate) const HEADING: &str = "Connection";
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
 /// How to connect to the cluster.

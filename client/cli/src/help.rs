@@ -5,6 +5,8 @@ use std::fmt::Write;
 use clap::Command;
 use clap::builder::StyledStr;
 
+use crate::connect;
+
 /// The headings of `highwater --help`, each with its commands.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Topics and records", &["topic", "topics", "produce", "consume", "group", "schema", "txn"]),
@@ -65,7 +67,17 @@ pub fn with_help(mut program: Command) -> Command {
     }
 
     let template = template(&program);
-    program.help_template(template)
+    with_connection_last(program).help_template(template)
+}
+
+/// clap orders the headings by their first flag, and `mut_arg` moves a flag to the end.
+fn with_connection_last(mut command: Command) -> Command {
+    let flags = command.get_arguments().filter(|flag| flag.get_help_heading() == Some(connect::HEADING));
+    let ids: Vec<_> = flags.map(|flag| flag.get_id().clone()).collect();
+    for id in ids {
+        command = command.mut_arg(id, |flag| flag);
+    }
+    command.mut_subcommands(with_connection_last)
 }
 
 fn add_examples(program: &mut Command, path: &str, text: String) {
