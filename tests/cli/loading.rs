@@ -155,6 +155,8 @@ fn a_load_says_what_its_topic_will_delete() {
     for target in ["t", "t --dry-run", "new --create"] {
         let stderr = load(&format!("{target} {path}"), "");
         assert!(stderr.contains("retention may delete 2 of 2 records") && stderr.lines().count() == 1, "{stderr}");
+        let advice = if target == "new --create" { "topic create new -c" } else { "topic alter t --set" };
+        assert!(stderr.contains(advice), "{stderr}");
     }
     assert!(load("t", rows).contains("retention may delete records"));
 

@@ -85,6 +85,13 @@ fn a_topic_gets_settings_and_partitions() {
     assert_eq!(broker.ok(&["topics", "--json"], "").objects()[0]["partitions"], json!(5));
     broker.fails(ERROR, &["topic", "add-partitions", "t", "--to", "2"]);
     broker.fails(NOT_FOUND, &["topic", "add-partitions", "nope", "-n", "1"]);
+
+    alter(&["--partitions", "7", "--dry-run"]);
+    broker.fails(ERROR, &["topic", "alter", "t", "--partitions", "7", "--set", "retention.ms=x"]);
+    broker.fails(ERROR, &["topic", "alter", "t", "--partitions", "2", "--set", "segment.bytes=2097152"]);
+    assert_eq!(value("segment.bytes"), was("1048576", "topic"), "a rejected command changes nothing");
+    alter(&["--partitions", "6"]);
+    assert_eq!(broker.ok(&["topics", "--json"], "").objects()[0]["partitions"], json!(6));
 }
 
 #[test]

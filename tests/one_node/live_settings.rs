@@ -203,6 +203,7 @@ fn the_command_says_why_a_change_would_not_act() {
         ("--set max.conections=9", 2, "unknown node setting max.conections: did you mean max.connections?"),
         ("--unset retention.ms", 2, "did you mean log.retention.ms?"),
         ("--set log.retention.ms=1d --set num.partitions=3", 2, "num.partitions needs a restart: change it in"),
+        ("--set push.allow=example.com:443", 2, "push.allow needs a restart"),
         ("--set broker.session.timeout.ms=1", 2, "broker.session.timeout.ms has no effect: the controller"),
         ("--set log.retention.ms=1d --set log.level=loud", 1, "LOUD is not a log level: write error, warn"),
         ("--set ssl.client.auth=none", 1, "ssl.client.auth cannot be changed while brokers run"),
