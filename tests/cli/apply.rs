@@ -204,7 +204,7 @@ fn mistakes_have_a_line_and_change_nothing() {
         (ERROR, "[settings]\nretention.ms = 1", "line 3: unknown setting retention.ms: did you mean log.retention.ms?"),
         (ERROR, "[settings]\nssl.key.password = 'ann-secret'", "line 3: ssl.key.password is secret"),
         (ERROR, "[settings]\nlog.dirs = '/tmp'", "line 3: changing settings of the cluster"),
-        (ERROR, "[brokers.7.settings]", "line 2: node 7 is silent or does not exist"),
+        (ERROR, "[brokers.7.settings]", "line 2: node 7 is down or does not exist"),
         (ERROR, "[users.a]", "line 2: user a: a new user needs password_env or password_file"),
         (ERROR, "[users.a]\npassword_env = 'NOT_SET'", "the variable NOT_SET is not set"),
         (ERROR, "[users.a]\npassword_env = 'ann-secret'", "the variable that password_env names is not set"),

@@ -153,7 +153,11 @@ fn topics_and_groups_are_explained_and_not_created() {
     broker.ok(&["produce", "orders"], "a\nb\nc\n");
     let reset = |to: &str| broker.ok(&["group", "reset", "g", "-t", "orders", "--to", to, "-y"], "");
     reset("1");
-    check(&address, &both, &[("warning", "members", "No consumer runs"), ("ok", "offsets", "g is 2 offsets behind")]);
+    check(
+        &address,
+        &both,
+        &[("warning", "members", "No consumer is running"), ("ok", "offsets", "g is 2 offsets behind")],
+    );
     check(&address, &["-g", "other"], &[("warning", "members", "no members and no offsets yet")]);
     assert_eq!(broker.ok(&["group", "list", "--json"], "").objects().len(), 1);
     broker.ok(&["topic", "trim", "orders", "--offset", "2", "--yes"], "");

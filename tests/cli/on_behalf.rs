@@ -198,5 +198,5 @@ fn each_change_of_a_restore_is_audited() {
         "subject:orders-value",
     ];
     wait_for_audit(&new, &changes.map(|change| ["RestoreBackup", change]));
-    assert!(!warns(&new, "with the rights of the nodes"));
+    assert!(!warns(&new, "with the permissions of the nodes"));
 }

@@ -40,7 +40,7 @@ fn wait_for_problem(cluster: &Cluster, cause: &str) {
             Ok(text) | Err(text) => Err(text),
         }
     });
-    assert!(!problems.contains("This passes") && !problems.contains("Start it"), "{problems}");
+    assert!(!problems.contains("after a restart") && !problems.contains("Restart it"), "{problems}");
 }
 
 /// Writes with `acks=1` during a cut until the leader rejects a record, and waits for its warning.

@@ -128,7 +128,7 @@ fn moves_continue_when_a_node_is_killed_in_the_middle() {
     let (cluster, _) = one_four_three(Clients::All, |cluster, node| {
         cluster.kill(&[node]);
         let moves = cluster.operate(&["cluster", "moves"]);
-        assert!(moves.contains(&format!("node {} is silent", node + 1)), "the kill came after the moves: {moves}");
+        assert!(moves.contains(&format!("node {} is down", node + 1)), "the kill came after the moves: {moves}");
         cluster.start_missing();
     });
     cluster.finish(&[KILLED, NOT_LISTED_YET].concat());

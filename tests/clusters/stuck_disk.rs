@@ -37,7 +37,7 @@ fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
     wait::until("health names the disk", WITHIN, || {
         cluster
             .try_operate(&["cluster", "health"])
-            .is_err_and(|said| said.contains(&cause) && !said.contains("Start it"))
+            .is_err_and(|said| said.contains(&cause) && !said.contains("Restart it"))
     });
 
     drop(frozen);

@@ -40,7 +40,7 @@ export function testAccess(node) {
       await change(page, "Create ACL", { User: name, Name: "ord*", Operation: "write" });
       await inspect(page, "acls");
       await change(page, `Delete ACL: allow ${name} write on topic ord*`);
-      await see(await submit(page, "Check rights", { User: name, Name: "orders" }), /^allowed read, describe$/);
+      await see(await submit(page, "Check permissions", { User: name, Name: "orders" }), /^allowed read, describe$/);
       await inspect(page, "rights");
       await button(page, "Done").click();
 
@@ -141,7 +141,7 @@ export function testAccess(node) {
       assert.equal(await page.getByRole("heading", { name: "Settings" }).count(), 0);
       await inspect(page, "watcher-node");
       await check("access", "Mechanisms", ["Users", "ACLs"]);
-      await check("access/acls", "Permission", ["Users", "ACLs", "Check rights"]);
+      await check("access/acls", "Permission", ["Users", "ACLs", "Check permissions"]);
 
       await node.run("acl allow watcher all topic:stock group:counting transactional-id:restock");
       await node.run("acl deny watcher write topic:stock");

@@ -85,7 +85,7 @@ export function testNodes(nodes) {
     withPage(first, "topics", async (page) => {
       if (IS_LONG) {
         second.signal("SIGSTOP");
-        await see(page, "The cluster is not healthy: node 2 is silent");
+        await see(page, "The cluster is not healthy: node 2 is down");
         await visit(page, "groups");
         await row(page, "billing").waitFor();
         second.signal("SIGCONT");
@@ -94,11 +94,11 @@ export function testNodes(nodes) {
       third.signal("SIGKILL");
       await visit(page, "topics");
       await page.reload();
-      await see(page, "The cluster is not healthy: node 3 is silent");
+      await see(page, "The cluster is not healthy: node 3 is down");
       await row(page, "orders").waitFor();
       await inspect(page, "node-down");
       await visit(page, "");
-      await page.getByRole("heading", { name: "node 3 is silent" }).waitFor();
+      await page.getByRole("heading", { name: "node 3 is down" }).waitFor();
       await inspect(page, "unhealthy");
       await visit(page, "topics/orders");
       await eventually(async () => {

@@ -649,7 +649,7 @@ fn the_limits_groups_and_owners_of_level_15_count() {
 
     let health = run(&process, &["cluster", "health", "--wait", "30", "--json"]);
     assert!(health.contains("subscription feed is paused, because its owner"), "{health}");
-    assert!(!health.contains("with the rights of the nodes"), "{health}");
+    assert!(!health.contains("with the permissions of the nodes"), "{health}");
 }
 
 fn start_for_teams(dir: &Path) -> Process {

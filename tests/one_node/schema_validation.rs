@@ -71,7 +71,7 @@ fn an_id_has_to_be_that_of_a_live_version_of_the_topic() {
         Record { headers: vec![header(b"\0\0\0\0\x02")], ..record(FIRST) },
         Err("no live version of t-value"),
     );
-    check(wire, "t", record(b"{}"), Err("refuses the value of record 1: it names no schema"));
+    check(wire, "t", record(b"{}"), Err("rejects the value of record 1: it names no schema"));
     http.registry("DELETE /subjects/t-value", &Value::Null).json(200);
     check(wire, "t", record(FIRST), Err("no live version"));
     assert_eq!(calls::read_all(wire, "t", 0, 0).expect("reads").len(), 12);
@@ -107,7 +107,7 @@ fn full_validation_decodes_and_a_strategy_names_the_subject() {
     http.register("json-key", &json!({ "schemaType": "JSON", "schema": r#"{"type":"integer","minimum":1}"# }));
     let keyed = |key: &[u8]| Record { key: Some(Bytes::copy_from_slice(key)), ..record(b"plain") };
     check(wire, "json", keyed(b"\0\0\0\0\x031"), Ok(()));
-    check(wire, "json", keyed(b"\0\0\0\0\x030"), Err("refuses the key"));
+    check(wire, "json", keyed(b"\0\0\0\0\x030"), Err("rejects the key"));
 
     for wrong in [("value.schema.validation", "true"), ("schema.context", "a b"), ("key.subject.name.strategy", "x")] {
         assert_eq!(calls::create_topic(wire, "wrong", 1, &[wrong]).expect("answers"), Err(ErrorCode::InvalidConfig));

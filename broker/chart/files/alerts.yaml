@@ -7,8 +7,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Node {{ $labels.instance }} is silent, or has not finished its start"
-          description: "Run `highwater cluster health` to see what follows from it."
+          summary: "Node {{ $labels.instance }} is down, or has not finished starting"
+          description: "Run `highwater cluster health` to see the impact."
       # Also for a node that Prometheus still reaches, or that has left its targets, as a pod does.
       - alert: HighwaterPeerSilent
         expr: count by (job, peer) (highwater_peer_silent{job="<job>"} == 1)
@@ -16,7 +16,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} nodes get no heartbeats from node {{ $labels.peer }}"
-          description: "Run `highwater cluster health`. If that node runs, check the network and DNS between the nodes."
+          description: "Run `highwater cluster health`. If that node is running, check the network and DNS between the nodes."
       - alert: HighwaterNotScraped
         expr: absent(up{job="<job>"})
         for: 10m
@@ -31,7 +31,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader, or an offline replica"
           description: "Run `highwater cluster health`."
-      # A silent node is the cause, and has its own alert.
+      # A node that is down is the cause, and has its own alert.
       - alert: HighwaterReplicasBehind
         expr: >-
           count by (job) (max by (job, topic, partition) (kafka_topic_partition_under_replicated_partition{job="<job>"}) == 1)
@@ -53,8 +53,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.kind }}"
-          description: "When that is used up, new ones wait. Let clients reuse them, or give the node more memory."
+          summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory budget for {{ $labels.kind }}"
+          description: "When the budget is used up, new ones wait. Let clients reuse them, or give the node more memory."
       - alert: HighwaterDiskNearlyFull
         expr: highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
         for: 1m
@@ -225,7 +225,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Mirror {{ $labels.mirror }} has stopped in {{ $value }} partitions: {{ $labels.state }}"
-          description: "Run `highwater mirror status` to see why, and the ways out."
+          description: "Run `highwater mirror status` to see why, and how to fix it."
       # A stopped partition has its own alert. A paused one falls behind like any other.
       - alert: HighwaterMirrorBehind
         expr: >-
@@ -301,5 +301,5 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "Node {{ $labels.instance }} has rejected no client for a day, because of security.enforce=false"
+          summary: "Node {{ $labels.instance }} has accepted every client for a day, because of security.enforce=false"
           description: "Restart it without that setting once all clients log in."

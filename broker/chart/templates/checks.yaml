@@ -1,4 +1,4 @@
-{{- /* Refuses values that the schema allows, but that would have no effect or do harm together. */}}
+{{- /* Rejects values that the schema allows, but that would have no effect or do harm together. */}}
 {{- $name := include "highwater.fullname" . }}
 {{- /* Names have at most 63 characters, and the longest suffix is -499-external. */}}
 {{- $limit := ternary 50 52 .Values.external.enabled }}

@@ -385,7 +385,7 @@ async fn warn_without_enforcement() {
     loop {
         hours.tick().await;
         tracing::warn!(
-            "clients and nodes without TLS, a login or a right are served because of security.enforce=false; remove it when \
+            "clients and nodes without TLS, authentication or permission are served because of security.enforce=false; remove it when \
              highwater_would_deny_total stays the same, and no connection lacks TLS or a login"
         );
     }

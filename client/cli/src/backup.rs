@@ -19,12 +19,12 @@ pub enum Backup {
     List(ReportArguments),
     /// Check the bucket, upload again what the disks still have, and name what is gone.
     Verify(VerifyArguments),
-    /// Delete the backups of a topic, or a left history.
+    /// Delete the backups of a topic, or an abandoned backup series.
     #[command(visible_alias = "rm")]
     Delete(DeleteArguments),
     /// Make this cluster the only one that writes and deletes its backups, also those that it was restored from.
     TakeOver(ChangeArguments),
-    /// Stop keeping the backup from which another cluster was restored, as after a rehearsal.
+    /// Stop keeping the backup from which another cluster was restored, as after a test restore.
     Unpin(UnpinArguments),
     /// Cancel the restore of a cluster that cannot be finished, and keep what has come back so far.
     CancelRestore(ChangeArguments),
@@ -72,7 +72,7 @@ pub struct DeleteArguments {
     /// Delete only those from before this time, such as 2h or 2026-11-24T12:00:00Z (default: all).
     #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     before: Option<i64>,
-    /// Delete this left history instead.
+    /// Delete this abandoned backup series instead.
     #[arg(long, value_name = "N", value_parser = units::number::<u32>(0), conflicts_with_all = ["topic", "before"])]
     history: Option<u32>,
     /// Name the cluster that has left the history (default: this one).

@@ -47,10 +47,10 @@ pub(crate) async fn run(arguments: WhoamiArguments) -> Result<(), Failure> {
     }
 
     if identity.may_do_everything {
-        return output::line("rights: all, as a super user or because the cluster enforces no ACLs");
+        return output::line("permissions: all, as a super user or because the cluster enforces no ACLs");
     }
     if identity.acls.is_empty() {
-        return output::line("rights: no ACL applies to this user");
+        return output::line("permissions: no ACL applies to this user");
     }
     output::line("")?;
     acl::print_table(&identity.acls)

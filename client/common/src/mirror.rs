@@ -225,7 +225,7 @@ fn advice(state: CopyState, name: &str) -> Option<String> {
         CopyState::Copying => return None,
         CopyState::Paused => format!("Run `highwater mirror resume {name}` before the source deletes records"),
         CopyState::Unknown => "No leader has reported. If that lasts, see `highwater cluster health`".to_owned(),
-        CopyState::Retrying => "It continues by itself once that is put right".to_owned(),
+        CopyState::Retrying => "It resumes automatically once that is fixed".to_owned(),
         CopyState::Failed => format!("`highwater mirror resume {name}` tries again; {keep}; {resync}"),
         CopyState::SourceDeleted => {
             format!(

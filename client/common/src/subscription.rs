@@ -54,7 +54,7 @@ pub fn advice(subscription: &Subscription) -> Option<String> {
     let blocks = subscription.setting("exhausted") == Some("block");
     let has_dead_letter_topic = subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty());
     let advice = match state {
-        DeliveryState::Stopped => "It continues by itself once that is put right",
+        DeliveryState::Stopped => "It resumes automatically once that is fixed",
         DeliveryState::Blocked if has_dead_letter_topic && !blocks => {
             "It continues by itself once its dead letters can be written"
         }

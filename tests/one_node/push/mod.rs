@@ -495,7 +495,7 @@ fn nobody_takes_the_records_or_borrows_the_rights_of_a_subscription() {
 
     grant(&mut fixture.wire, &[Acl { permission: Permission::Deny, ..allow(Write, Topic, "failed", ann) }]);
     let why = fixture.wait_for_state(DeliveryState::Stopped).last_error.expect("a reason");
-    assert!(why.contains("lacks a right") && why.contains("topic failed"), "{why}");
+    assert!(why.contains("lacks a permission") && why.contains("topic failed"), "{why}");
     fixture.produce("b");
 
     grant(&mut fixture.wire, &[allow(Read, Topic, "t", eve), allow(Write, Topic, "failed", eve)]);

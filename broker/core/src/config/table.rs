@@ -374,7 +374,7 @@ pub const BROKER: &[ConfigDef] = &[
     ConfigDef { name: "sasl.oauthbearer.token.endpoint.url", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
     ConfigDef { name: "sasl.server.callback.handler.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in." },
     ConfigDef { name: "sasl.server.max.receive.size", kind: Int, default: Some("524288"), read_only: true, sensitive: false, doc: "Has no effect: the limit for clients that have not logged in is fixed." },
-    ConfigDef { name: "security.enforce", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether clients and nodes without TLS, a login or a right are rejected. If false, they are only reported." },
+    ConfigDef { name: "security.enforce", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether clients and nodes without TLS, authentication or permission are rejected. If false, they are only reported." },
     ConfigDef { name: "security.inter.broker.protocol", kind: Text, default: Some("PLAINTEXT"), read_only: true, sensitive: false, doc: "With SSL or SASL_SSL, nodes connect to each other with TLS, unless inter.broker.listener.name is set." },
     ConfigDef { name: "security.providers", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: there is no JVM." },
     ConfigDef { name: "share.coordinator.append.linger.ms", kind: Int, default: Some("-1"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },

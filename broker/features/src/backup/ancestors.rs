@@ -52,7 +52,7 @@ impl Restore {
             report.warn(
                 "rehearsal",
                 format!(
-                    "Cluster {cluster_id} is a rehearsal: it was restored from cluster {}, and has not taken over",
+                    "Cluster {cluster_id} is a test restore: it was restored from cluster {}, and has not taken over",
                     origins[0]
                 ),
             );

@@ -103,7 +103,7 @@ impl Restore {
             }
             clusters.push(cluster);
         }
-        let message = "These are rehearsals: each was restored from another cluster, has not taken over, and lacks what that one got since";
+        let message = "These are test restores: each was restored from another cluster, has not taken over, and lacks what that one got since";
         report.warn_about("rehearsal", message, rehearsals);
         clusters.sort_by_key(|cluster| std::cmp::Reverse(cluster.saved_at_ms));
         self.list_deleted(&mut report).await.map_err(bucket_failed)?;

@@ -209,8 +209,7 @@ impl Restore {
         self.check_history(source, None, report).await?;
 
         let revoked = backup.state.take_rights_of(&newest.state);
-        let message =
-            "The newest backup lacks these rights, so they do not come back. `highwater acl allow` grants them again";
+        let message = "The newest backup lacks these permissions, so they do not come back. `highwater acl allow` grants them again";
         report.warn_until_dismissed("revoked", message, revoked.iter().map(describe_right));
         Ok(backup)
     }
@@ -240,7 +239,7 @@ impl Restore {
                 time(of_newer.saved_at)
             )));
         }
-        report.warn("taken_over", format!("Cluster {newer} has taken over from this one. What it has written is missing, and so are its changes of rights"));
+        report.warn("taken_over", format!("Cluster {newer} has taken over from this one. What it has written is missing, and so are its permission changes"));
         Ok(Some(newer))
     }
 

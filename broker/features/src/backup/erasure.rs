@@ -68,7 +68,7 @@ impl Restore {
             Holder::History(number) => Some(format!("history {number} of cluster {}", marker.cluster_id)),
             Holder::Cluster(_) | Holder::Topic(_) => None,
         });
-        let message = "These left histories lose the topic. They have the only copy of some of its records";
+        let message = "These abandoned backup series lose the topic. They have the only copy of some of its records";
         report.warn_about("histories", message, histories.collect::<BTreeSet<_>>());
         report.warn_about("not_deleted", "These backups stay", erasure.exceptions);
         let message =

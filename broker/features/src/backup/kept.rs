@@ -22,7 +22,7 @@ use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
 
 /// How many topics a warning names.
 const EXAMPLES: usize = 3;
-const STATE: &str = "settings, rights or schemas";
+const STATE: &str = "settings, permissions or schemas";
 
 /// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
 pub async fn warnings(shell: &Shell) -> Vec<String> {
@@ -55,7 +55,7 @@ warnings.push(history_warning(cluster_id, number, &names, &markers));
 }
                 Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
                     "cluster {other} was restored from cluster {cluster_id}, whose objects are therefore kept. Once you need neither it \
-                     nor its backup, as after a rehearsal, run `highwater backup unpin {other}`"
+                     nor its backup, as after a test restore, run `highwater backup unpin {other}`"
                 )),
                 Holder::Cluster(_) | Holder::Topic(_) => {}
             }
@@ -81,7 +81,7 @@ async fn origin_warning(bucket: &dyn Bucket, origin: Uuid, own_id: Uuid) -> Resu
         return Ok(None);
     };
     Ok(Some(format!(
-        "cluster {origin} {news}. If this is a rehearsal, stop it; `highwater backup list` shows the others"
+        "cluster {origin} {news}. If this is a test restore, stop it; `highwater backup list` shows the others"
     )))
 }
 
@@ -177,7 +177,7 @@ impl Restore {
             Some(number) if !kept.contains(&number) => return Err(no_history(cluster_id, number)),
             Some(_) => {}
             None => {
-                let message = "These histories were left at a recovery, and have what the newest backup lacks. --history restores one";
+                let message = "These backup series were abandoned in a recovery, and have what the newest backup lacks. --history restores one";
                 report.warn_about("histories", message, relevant.iter().map(u32::to_string));
             }
         }

@@ -159,7 +159,7 @@ impl Restore {
             {
                 return Err(invalid(format!(
                     "cluster {owner} is running: it has written a backup at {saved_at}, after the one that was restored. A take-over would \
-                     end its backups. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
+                     end its backups. In a test restore, do not take over. Otherwise stop that cluster, and run this again \
                      once `highwater backup list` shows it as stopped"
                 )));
             }
@@ -197,7 +197,7 @@ impl Restore {
         }
         let message = "These clusters can no longer upload, and their backups are deleted once those of this cluster have replaced them";
         report.warn_about("origins", message, origins);
-        report.warn_about("running", "These may still be running. Never take over in a rehearsal", running);
+        report.warn_about("running", "These may still be running. Never take over in a test restore", running);
         Ok(report)
     }
 }

@@ -84,7 +84,10 @@ impl HeldQueue<'_> {
             Limits { max_records, max_bytes, mode: Mode::Driver, lock: LockTime::Unlimited, has_others: false };
         let queue::Found::Records(taken) = self.queue.take(self.holder, limits, true).await? else { return Ok(None) };
         if !self.plan.is_in_force(self.shell) {
-            return Err(QueueError::new(ErrorCode::InvalidRecordState, "the subscription or its rights have changed"));
+            return Err(QueueError::new(
+                ErrorCode::InvalidRecordState,
+                "the subscription or its permissions have changed",
+            ));
         }
 
         let offsets: Vec<i64> = taken.ranges.iter().flat_map(|range| range.first..=range.last).collect();

@@ -125,7 +125,7 @@ pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription
     for (operation, resource) in rights {
         if requester.require(&shell.authorizer, &shell.audit, image, operation, resource).is_err() {
             return Some(format!(
-                "its owner lacks a right, so give it back, or take the subscription over with `highwater subscription alter`: {}",
+                "its owner lacks a permission. Grant it again, or take the subscription over with `highwater subscription alter`: {}",
                 explain_denial(owner.user(), operation, resource.kind(), resource.name())
             ));
         }

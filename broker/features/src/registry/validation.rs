@@ -130,7 +130,7 @@ impl Check<'_> {
     fn record_at(&mut self, position: i32, record: &BorrowedRecord<'_>) -> Result<(), Failure> {
         self.record(record).map_err(|Refusal { reason, may_be_new }| {
             let message =
-                format!("topic {} refuses the {} of record {position}: {reason}", self.topic, self.part.name());
+                format!("topic {} rejects the {} of record {position}: {reason}", self.topic, self.part.name());
             Failure::Record { position, message, id: self.id(record), may_be_new }
         })
     }

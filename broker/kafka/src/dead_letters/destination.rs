@@ -105,7 +105,7 @@ impl Destinations {
         requester.require(&shell.authorizer, &shell.audit, &shell.image(), operation, resource).map_err(|_| {
             let denial = explain_denial(session.user(), operation, resource.kind(), topic);
             let advice = "so give it, or set --dead-letter again as another user";
-            format!("the user who has set them up lacks a right, {advice}: {denial}")
+            format!("the user who has set them up lacks a permission, {advice}: {denial}")
         })
     }
 

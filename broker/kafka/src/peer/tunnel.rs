@@ -158,7 +158,7 @@ impl Delegate {
             .map_err(|reason| io::Error::other(format!("too many connections: {reason}")))?;
         let mut tunnel = tokio::select! {
             biased;
-            () = self.silent(node_id) => return Err(io::Error::other("it is silent")),
+            () = self.silent(node_id) => return Err(io::Error::other("it is unreachable")),
             tunnel = peers.open_tunnel(node_id, &caller) => tunnel?,
         };
         // A node that hangs keeps its sockets open. Its callers must not wait for their time limits.

@@ -170,7 +170,7 @@ async fn errors_name_their_cause() {
         (400, "AuthorizationHeaderMalformed", false, "not in us-east-1: set remote.region=eu-north-1"),
         (403, "InvalidAccessKeyId", true, "does not know the access key"),
         (403, "SignatureDoesNotMatch", true, "the secret key is wrong"),
-        (403, "AccessDenied", true, "the right s3:GetObject"),
+        (403, "AccessDenied", true, "the permission s3:GetObject"),
         (403, "RequestTimeTooSkewed", false, "the clocks"),
     ] {
         server.set(move |_| Fault::Fail(status, code));

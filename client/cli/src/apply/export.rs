@@ -31,7 +31,7 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let cluster = admin.describe_cluster().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
     for id in silent.keys() {
-        eprintln!("node {id} is silent: its own settings are left out");
+        eprintln!("node {id} is down: its own settings are left out");
     }
     for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
         let own = settings(&admin, ConfigResource::Broker(id)).await?;

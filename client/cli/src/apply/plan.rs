@@ -305,7 +305,7 @@ impl<'a> ClusterComparison<'a> {
                 ConfigResource::Broker(id) if !alive.contains(id) => {
                     self.reject(
                         Some(*at),
-                        format!("node {id} is silent or does not exist: {} are alive", output::numbers(&alive)),
+                        format!("node {id} is down or does not exist: {} are alive", output::numbers(&alive)),
                     );
                     continue;
                 }

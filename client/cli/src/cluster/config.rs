@@ -46,7 +46,7 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let are_named = !arguments.brokers.is_empty();
     let wanted = if !are_named {
         let silent = silence::silent_brokers(&client, &cluster).await;
-        silent.iter().for_each(|(id, reason)| eprintln!("node {id} is silent: {reason}"));
+        silent.iter().for_each(|(id, reason)| eprintln!("node {id} is unreachable: {reason}"));
         all.into_iter().filter(|id| !silent.contains_key(id)).collect()
     } else {
         arguments.brokers

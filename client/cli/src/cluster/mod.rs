@@ -28,7 +28,7 @@ pub enum Cluster {
     Dismiss(ClusterArguments),
     /// Show the settings of nodes, or change them without a restart.
     Config(config::ConfigArguments),
-    /// Show what happened: elections, nodes that joined or were silent, and changes with their authors.
+    /// Show what happened: elections, nodes that joined or went down, and changes with their authors.
     Events(events::EventsArguments),
     /// Show the state of each node and the number of its partitions.
     Nodes(ClusterArguments),

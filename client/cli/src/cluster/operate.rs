@@ -258,7 +258,7 @@ async fn removal_progress(admin: &Admin, nodes: &Nodes, id: i32, move_progress: 
     let node = find_node(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
     if node.replicas == 0 {
         let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
-        let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
+        let reason = silent.map(|other| format!("; waiting, because node {} is down", other.id));
         return Some(format!("taking node {id} out of the cluster{}", reason.unwrap_or_default()));
     }
     if move_progress.is_some() {

@@ -121,7 +121,7 @@ impl Levels {
             Some(format!("upgrade all nodes first: {} still support only level {highest}", output::numbers(&old)))
         } else if !self.silent.is_empty() {
             let silent = output::numbers(&self.silent);
-            Some(format!("start the silent nodes first, so that their release is known: {silent}"))
+            Some(format!("first start the nodes that are down, so that their release is known: {silent}"))
         } else {
             None
         }

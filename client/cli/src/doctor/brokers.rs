@@ -85,7 +85,8 @@ fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, 
     let address = broker.address();
     let advertises = format!("node {id} advertises {address}");
     if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
-        let advice = "Give each node an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";
+        let advice =
+            "Give each node its own address with --advertise. A shared address, such as a load balancer's, cannot work";
         return Finding::problem(Check::Broker, format!("{advertises}, and so does node {}", twin.id)).advice(advice);
     }
     if reached.is_some_and(|reached| reached.metadata.cluster_id != first.metadata.cluster_id) {

@@ -93,10 +93,10 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let idle = members.iter().filter(|member| member.partitions.iter().all(|(_, list)| list.is_empty())).count();
 
     if members.is_empty() {
-        return Finding::warning(Check::Members, text).advice("No consumer runs: start one, and look into its log");
+        return Finding::warning(Check::Members, text).advice("No consumer is running. Start one, and check its log");
     }
     if described.state() != GroupState::Stable {
-        let advice = "If that lasts, look for members that restart or time out";
+        let advice = "If this persists, look for members that restart or time out";
         return Finding::warning(Check::Members, text).advice(advice);
     }
     if let Some(topic) = topic

@@ -97,5 +97,5 @@ fn denied(prober: &Prober, resource: &str) -> Finding {
     let user = prober.user().filter(|user| !user.is_empty());
     let access = format!("{} consume {}", acl::quoted(user.unwrap_or("USER")), acl::quoted(resource));
     Finding::problem(Check::Rights, format!("{} may not consume from {resource}", user.unwrap_or("this client")))
-        .advice(format!("Let an administrator run `highwater acl why {access}` and, if no ACL denies it, `highwater acl allow {access}`"))
+        .advice(format!("Ask an administrator to run `highwater acl why {access}` and, if no ACL denies it, `highwater acl allow {access}`"))
 }

@@ -39,8 +39,9 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let text = format!("{group} is a share group with {}", wording::count(members.len(), "member"));
     let mut assigned = members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
     match topic {
-        _ if members.is_empty() => Finding::warning(Check::Members, text)
-            .advice("Workers that use HTTP are no members. Otherwise no worker runs: start one, and look into its log"),
+        _ if members.is_empty() => Finding::warning(Check::Members, text).advice(
+            "Workers that use HTTP do not count as members. If you have none, start a worker and check its log",
+        ),
         Some(topic) if assigned.all(|(name, _)| name != topic) => {
             Finding::warning(Check::Members, format!("{text}, and none of them reads {topic}"))
                 .advice("Check the topics that the workers subscribe to")

@@ -191,7 +191,7 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
             ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
             code @ ErrorCode::KafkaStorageError => {
                 let text = format!("cannot read the oldest records of partitions {partitions}: {code}");
-                let advice = "A disk or the bucket fails: see `highwater cluster health`";
+                let advice = "A disk or the bucket is failing: see `highwater cluster health`";
                 Finding::problem(Check::Records, text).advice(advice)
             }
             code => Finding::problem(Check::Records, format!("cannot read partitions {partitions}: {code}"))
@@ -213,7 +213,7 @@ fn records(name: &str, read: &[PartitionData]) -> Finding {
     if !held.is_empty() {
         let text =
             format!("consumers of committed records wait for a transaction in partitions {}", wording::ranges(&held));
-        let advice = format!("If that lasts, see `highwater txn list --topic {}`", acl::quoted(name));
+        let advice = format!("If this persists, see `highwater txn list --topic {}`", acl::quoted(name));
         Finding::warning(Check::Records, text).advice(advice)
     } else if offsets > 0 {
         Finding::ok(Check::Records, format!("{name} has {} to read", wording::count(offsets, "offset")))

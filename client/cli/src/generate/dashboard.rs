@@ -12,7 +12,7 @@ const CHARTS_PER_ROW: usize = 3;
 /// Numbers in the first row: title, query, and whether any value above 0 is bad.
 const NUMBERS: [(&str, &str, bool); 8] = [
     ("Brokers", "max(kafka_brokers{})", false),
-    ("Silent nodes", "count(up{} == 0) or max(sum by (instance) (highwater_peer_silent{})) or vector(0)", true),
+    ("Nodes down", "count(up{} == 0) or max(sum by (instance) (highwater_peer_silent{})) or vector(0)", true),
     ("Offline partitions", "count(min by (topic, partition) (highwater_partition_serving{}) == 0) or vector(0)", true),
     (
         "Partitions with replicas behind",

@@ -230,7 +230,7 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
 
 fn warn_about_two(nodes: usize) {
     if nodes == 2 {
-        eprintln!("a cluster of two nodes stops while one of them is silent: use three");
+        eprintln!("a cluster of two nodes stops while one of them is down: use three");
     }
 }
 

@@ -101,7 +101,7 @@ impl Remains {
         let with_records: Vec<i32> = survivors.iter().map(|survivor| survivor.broker).collect();
         if !with_records.contains(&chosen) {
             return Err(Failure::NotFound(format!(
-                "the node of --from has no records of {name} or is silent; nodes with records: {}",
+                "the node of --from has no records of {name} or is down; nodes with records: {}",
                 output::numbers(&with_records)
             )));
         }

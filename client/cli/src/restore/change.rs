@@ -91,7 +91,7 @@ fn outcome(restore: &Restore, report: &BackupReport, is_unfinished: bool) -> (&'
         }
         Restore::Topic { .. } => ("restored", format!("restored topic {}", new_name(report))),
         _ => {
-            let next = "Unless this is a rehearsal, run `highwater backup take-over` next";
+            let next = "Unless this is a test restore, run `highwater backup take-over` next";
             ("restored", format!("restored {}, and their groups. {next}", count(report.topics.len(), "topic")))
         }
     }

@@ -33,7 +33,7 @@ pub(crate) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
             cluster.topics.to_string(),
             cluster.groups.to_string(),
             time(cluster.earliest_ms),
-            if cluster.is_rehearsal { format!("rehearsal, {}", state(cluster)) } else { state(cluster) },
+            if cluster.is_rehearsal { format!("test restore, {}", state(cluster)) } else { state(cluster) },
         ]);
     }
     output::table(&["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "EARLIEST", "STATE"], &rows)?;

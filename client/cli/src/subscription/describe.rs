@@ -149,7 +149,7 @@ fn setting_object(setting: &SubscriptionSetting) -> Value {
 fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> Result<(), Failure> {
     let Subscription { name, owner, .. } = subscription;
     let lag = total_lag(rows).map(|lag| format!(", {} behind", wording::count(lag, "record"))).unwrap_or_default();
-    let headline = format!("{name}: {}{lag}, with the rights of {owner}", state(subscription).name());
+    let headline = format!("{name}: {}{lag}, with the permissions of {owner}", state(subscription).name());
     output::line(&output::escaped(&headline))?;
 
     let partitions: Vec<_> = rows.iter().map(|(&(topic, partition), row)| row.cells(topic, partition)).collect();

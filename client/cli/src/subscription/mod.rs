@@ -21,7 +21,7 @@ pub enum Subscription {
     Describe(describe::DescribeArguments),
     /// Create a subscription, and print the secret of its signatures.
     Create(change::CreateArguments),
-    /// Change the settings of a subscription, which then runs with your rights.
+    /// Change the settings of a subscription, which then runs with your permissions.
     Alter(change::AlterArguments),
     /// Stop the delivery of subscriptions.
     Pause(control::Names),

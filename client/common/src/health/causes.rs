@@ -56,23 +56,23 @@ impl Symptoms {
         let brokers: Vec<i32> = self.silent.keys().copied().collect();
         let (id, reason) = self.silent.first_key_value()?;
         let cause = if brokers.len() == 1 {
-            format!("node {id} is silent ({reason})")
+            format!("node {id} is down ({reason})")
         } else {
             let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
-            format!("nodes {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; "))
+            format!("nodes {} are down ({})", wording::ranges(&brokers), examples(reasons, "; "))
         };
 
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
         let leaderless =
             self.count("no leader", |_, partition| self.is_affected(partition) && self.is_unled(partition));
-        let weakened =
-            self.count("replicas missing", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
+        let weakened = self
+            .count("become under-replicated", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
 
         let mut advice = self.advice_for_silent(&brokers);
         if no_controller.is_some() {
-            advice.push_str("; if the data of most nodes is permanently lost, see `highwater recover-cluster --help`");
+            advice.push_str(". If the data of most nodes is permanently lost, see `highwater recover-cluster --help`");
         } else if leaderless.is_some() {
-            advice.push_str("; if most replicas are permanently lost, see `highwater partition recover --dry-run`");
+            advice.push_str(". If most replicas are permanently lost, see `highwater partition recover --dry-run`");
         }
 
         let effects = [no_controller, leaderless, weakened].into_iter().flatten().collect();
@@ -90,9 +90,9 @@ impl Symptoms {
 
         let it = if brokers.len() == 1 { "it" } else { "them" };
         if brokers.iter().all(|id| self.is_heard(*id)) {
-            format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
+            format!("Restart {it}. If other clients can reach {it}, run `highwater doctor`")
         } else {
-            format!("Start {it}, with an empty directory only if the disk is lost")
+            format!("Restart {it}. If a disk is lost, see \"Replace a disk or a node\" in the manual")
         }
     }
 
@@ -105,7 +105,8 @@ impl Symptoms {
             brokers: Vec::new(),
             cause: "the cluster has no controller".to_owned(),
             effects: vec!["topics and settings cannot be changed".to_owned()],
-            advice: "An election takes seconds; if it lasts, check that the nodes reach each other".to_owned(),
+            advice: "An election takes a few seconds. If this persists, check that the nodes reach each other"
+                .to_owned(),
         })
     }
 
@@ -120,7 +121,8 @@ impl Symptoms {
             brokers: Vec::new(),
             cause: format!("{cause}, although the nodes answer"),
             effects: Vec::new(),
-            advice: "An election takes seconds; if it lasts, /readyz of these nodes has the reason".to_owned(),
+            advice: "An election takes a few seconds. If this persists, check /readyz on these nodes for the reason"
+                .to_owned(),
         })
     }
 
@@ -156,10 +158,10 @@ impl Symptoms {
         } else if brokers.iter().any(is_explained) {
             "See above, and stop no other node while this lasts"
         } else if lags_beside_silent {
-            "This passes after a start. After a move or a recovery, the new replicas of a partition wait for each other: start \
-             the silent nodes, or name only running ones with `highwater partition move`"
+            "This is temporary after a restart. After a move or a recovery, the new replicas of a partition wait \
+             for each other: start the nodes that are down, or choose only running nodes with `highwater partition move`"
         } else {
-            "This passes after a start or a move: wait for it before you stop another node"
+            "This is normal after a restart or a move: wait for it to end before you stop another node"
         };
 
         let advice = advice.to_owned();
@@ -177,7 +179,7 @@ impl Symptoms {
             brokers: Vec::new(),
             cause: "the controller cannot be checked".to_owned(),
             effects: vec![error.to_string()],
-            advice: "The check needs DescribeQuorum, and the right to describe the cluster".to_owned(),
+            advice: "The check needs DescribeQuorum, and permission to describe the cluster".to_owned(),
         })
     }
 
@@ -310,7 +312,7 @@ mod tests {
             &[(1, &[1, 2, 3], &[1, 3]), (1, &[1, 2, 3], &[1]), (-1, &[2], &[]), (-1, &[3], &[]), (1, &[1], &[1])],
             VOTERS,
             &[
-                "node 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have replicas missing (t 0-1)",
+                "node 2 is down (why): 1 partition has no leader (t 2); 2 partitions have become under-replicated (t 0-1)",
                 "1 partition has no leader (t 3), although the nodes answer",
                 "node 3 is behind: 1 partition has replicas that are not in sync (t 1)",
             ],
@@ -338,7 +340,7 @@ mod tests {
         let mut symptoms = symptoms(&[], &[], VOTERS);
         symptoms.cluster.brokers.pop();
         symptoms.faults.unregistered.push(3);
-        assert_eq!(symptoms.problems()[0].cause, "node 3 is silent (it has not joined yet)");
+        assert_eq!(symptoms.problems()[0].cause, "node 3 is down (it has not joined yet)");
     }
 
     /// Health never named `recover-cluster`, and expected an election where a partition had lost all its replicas.
@@ -356,7 +358,7 @@ mod tests {
         };
         let without_controller = |silent| Symptoms { quorum: None, ..symptoms(silent, &[], VOTERS) };
         let states = [
-            (symptoms(&[2], &[(1, &[1, 2, 3], &[1, 3])], VOTERS), Cause::Silent, "Start it"),
+            (symptoms(&[2], &[(1, &[1, 2, 3], &[1, 3])], VOTERS), Cause::Silent, "Restart it"),
             (symptoms(&[2], &[(-1, &[2], &[])], VOTERS), Cause::Silent, "partition recover --dry-run"),
             (without_controller(&[2, 3]), Cause::Silent, "recover-cluster --help"),
             (without_controller(&[]), Cause::NoController, "check that the nodes reach each other"),

@@ -101,19 +101,19 @@ impl Symptoms {
                 Cause::Conflict,
                 format!("replicas on {named} have committed records that differ from the others"),
                 "diverged logs",
-                "Their files are kept. Choose whose records count: see `highwater partition recover --dry-run`",
+                "Their files are kept. To choose which replica to keep, see `highwater partition recover --dry-run`",
             ),
             ReplicaFault::Replaced => (
                 Cause::Lost,
                 format!("the data directory of {named} was replaced"),
                 "no majority any more",
-                "If the earlier directory still exists with its journal, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its node with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
+                "If the earlier directory still exists with its journal, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its node with it. After that, or if the directory is lost, see `highwater partition recover --dry-run`",
             ),
             _ => (
                 Cause::Lost,
                 format!("logs on {named} cannot be used"),
                 "no leader",
-                "/readyz there has the reason. Restart the node once its disk works and has room; if a log is damaged, see `highwater partition recover --dry-run`",
+                "Check /readyz on the node for the reason. Restart the node once its disk works and has free space. If a log is damaged, see `highwater partition recover --dry-run`",
             ),
         };
         let effect = self.count(symptom, |topic, partition| !self.brokers_with(fault, topic, partition).is_empty())?;
@@ -127,12 +127,12 @@ pub(super) fn stuck_disk(broker: i32) -> Problem {
         brokers: vec![broker],
         cause: format!("a disk of node {broker} does not respond"),
         effects: Vec::new(),
-        advice: "Check the disks of its data directory and its journal: it continues by itself once they respond. Until then, other nodes lead its partitions if they have a majority. Only if the disk is lost, kill the node and start it on a new one".to_owned(),
+        advice: "Check the disks of its data directory and its journal. The node resumes automatically once they respond. Until then, other nodes lead its partitions if they have a majority. Kill the node and start it on a new disk only if the old disk is lost".to_owned(),
     }
 }
 
 fn refused_directory(broker: i32, refusal: NodeRefusal) -> Problem {
-    let rejoin = "run `highwater recover-cluster --rejoin` on this one, and start the node";
+    let rejoin = "run `highwater recover-cluster --rejoin` on this directory, and start the node";
     let (reason, advice) = match refusal {
         NodeRefusal::OldCopy => {
             ("is an old copy", format!("Start it with its newer directory. If that is lost, {rejoin}"))
@@ -143,7 +143,7 @@ fn refused_directory(broker: i32, refusal: NodeRefusal) -> Problem {
         ),
         _ => (
             "was replaced, or belongs elsewhere",
-            format!("Its log says which. If it has no other directory, {rejoin}"),
+            format!("Check the node's log for the cause. If the node has no other directory, {rejoin}"),
         ),
     };
     let cause = format!("node {broker} has exited, because its data directory {reason}");

@@ -55,7 +55,7 @@ pub struct Problem {
     pub kind: Cause,
     /// The brokers that are at fault, if that is known.
     pub brokers: Vec<i32>,
-    /// The cause, as in "node 2 is silent".
+    /// The cause, as in "node 2 is down".
     pub cause: String,
     /// What follows from it, with counts and a few examples.
     pub effects: Vec<String>,
@@ -231,7 +231,7 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
 
     let mut warnings = Vec::new();
     if settings.get(ENFORCE).is_some_and(|value| value == "false") {
-        warnings.push(format!("node {broker} rejects no client, because it has {ENFORCE}=false"));
+        warnings.push(format!("node {broker} accepts every client, because it has {ENFORCE}=false"));
     }
     if let Ok(Some(expiry)) = client.certificate_expiry(broker).await {
         warnings.extend(expiring_certificate(broker, expiry, SystemTime::now()));
@@ -252,7 +252,7 @@ async fn details(client: &Client, broker: i32) -> BrokerDetails {
 }
 
 fn stuck_flush(broker: i32, waited: Duration) -> Problem {
-    let effects = vec![format!("a flush has waited for {} s, and so do producers", waited.as_secs())];
+    let effects = vec![format!("a flush has waited for {} s, and producers are waiting too", waited.as_secs())];
     Problem { effects, ..faults::stuck_disk(broker) }
 }
 
@@ -272,7 +272,7 @@ fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
             brokers: vec![broker],
             cause: format!("node {broker} rejects records"),
             effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}{journal}", dir.path)],
-            advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with room lead its partitions, and `highwater cluster balance` moves replicas away".to_owned(),
+            advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with free space take over leadership, and `highwater cluster balance` moves replicas away".to_owned(),
         });
     }
     problems

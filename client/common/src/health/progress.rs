@@ -47,7 +47,7 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
 
     let advice = "The network probably loses large packets: check the MTU of the hosts, and of tunnels between them";
     problems.extend(broken_links("heartbeats arrive, but records do not,", &without_entries, advice));
-    let advice = "These nodes run, so check the firewalls, routes and names between them";
+    let advice = "These nodes are running. Check the firewalls, routes and DNS between them";
     problems.extend(broken_links("nothing arrives", &without_heartbeats, advice));
     problems
 }
@@ -57,9 +57,8 @@ fn deaf(node: i32) -> Problem {
         kind: Cause::Network,
         brokers: vec![node],
         cause: format!("no other node reaches node {node}, although it runs and reaches them"),
-        effects: vec!["it sends its clients away".to_owned()],
-        advice: "Check the firewall at its port for other nodes, and its address in `highwater cluster nodes`"
-            .to_owned(),
+        effects: vec!["it redirects its clients to other nodes".to_owned()],
+        advice: "Check the firewall on its peer port, and its address in `highwater cluster nodes`".to_owned(),
     }
 }
 
@@ -69,7 +68,8 @@ fn isolated(node: i32) -> Problem {
         brokers: vec![node],
         cause: format!("node {node} runs, but is cut off from the other nodes"),
         effects: Vec::new(),
-        advice: "Check the firewalls, routes and names between them, and its log for rejected connections".to_owned(),
+        advice: "Check the firewalls, routes and DNS between the nodes, and its log for rejected connections"
+            .to_owned(),
     }
 }
 
@@ -78,8 +78,11 @@ fn slow_disk(node: i32) -> Problem {
         kind: Cause::DiskSlow,
         brokers: vec![node],
         cause: format!("the disk of node {node} is much slower than those of the other nodes"),
-        effects: vec!["they lead its partitions where they can, and its replicas may fall behind".to_owned()],
-        advice: "Check the disk for errors, its limits and credits, and what else uses it".to_owned(),
+        effects: vec![
+            "it is demoted: other nodes lead its partitions where they can, and its replicas may fall behind"
+                .to_owned(),
+        ],
+        advice: "Check the disk for errors, throttling, exhausted burst credits and other workloads".to_owned(),
     }
 }
 
@@ -88,8 +91,8 @@ fn slow_links(node: i32) -> Problem {
         kind: Cause::Network,
         brokers: vec![node],
         cause: format!("the links of node {node} are much slower than those of the other nodes"),
-        effects: vec!["they lead its partitions where they can".to_owned()],
-        advice: "Check its network for lost packets, its limits and credits, and what else uses it".to_owned(),
+        effects: vec!["it is demoted: other nodes lead its partitions where they can".to_owned()],
+        advice: "Check its network for packet loss, throttling, exhausted burst credits and other traffic".to_owned(),
     }
 }
 

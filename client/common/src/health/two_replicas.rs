@@ -16,7 +16,9 @@ pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
         let advice = if brokers < 3 {
             "add a third node".to_owned()
         } else {
-            format!("give each a third, as with `highwater partition move {name} {index} --to A,B,C`")
+            format!(
+                "add a third replica to each, for example with `highwater partition move {name} {index} --to A,B,C`"
+            )
         };
         let partitions = wording::count(of_two.len(), "partition");
         warnings

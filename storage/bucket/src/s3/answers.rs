@@ -133,7 +133,10 @@ fn meaning(
         }
         ("AccessDenied", _) | (_, 401 | 403) => (
             Denied,
-            format!("{server} answered {said}; check the keys, and that they have the right {}", needed_right(request)),
+            format!(
+                "{server} answered {said}; check the keys, and that they have the permission {}",
+                needed_right(request)
+            ),
         ),
         ("", 400..=499) => (Failed, format!("{server} answered {said}; check that {endpoint} is an S3 server")),
         _ => (Failed, format!("{server} answered {said}")),

@@ -288,7 +288,7 @@ pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejecti
     }
     if alive * 2 <= others.len().min(super::MAX_VOTERS) {
         return invalid(format!(
-            "without node {node_id}, only {alive} of {} nodes would be alive, which is no majority for the controller: start or remove the silent nodes first",
+            "without node {node_id}, only {alive} of {} nodes would be alive, which is no majority for the controller: first start or remove the nodes that are down",
             others.len()
         ));
     }

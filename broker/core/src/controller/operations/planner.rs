@@ -86,7 +86,7 @@ pub fn plan_removal(image: &Image, usage: &Usage, node_id: i32) -> Result<Vec<Mo
     }
     if !left.is_empty() {
         return invalid(format!(
-            "no node can take the replicas of {} from node {node_id}: the others have a replica already, are silent or drained, or lack free space. Add a node first, with `highwater cluster add`",
+            "no node can take the replicas of {} from node {node_id}: the others have a replica already, are down or drained, or lack free space. Add a node first, with `highwater cluster add`",
             named(&left)
         ));
     }

@@ -63,7 +63,7 @@ impl Pass<'_> {
             Ok(all) => all,
             Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
                 if is_enforced {
-                    let message = "the source has no ACLs, and this cluster enforces them: give its clients rights with `highwater acl allow`";
+                    let message = "the source has no ACLs, and this cluster enforces them: give its clients permissions with `highwater acl allow`";
                     self.note(Severity::Info, FindingKind::Acl, "", message);
                 }
                 return Ok(None);
@@ -93,7 +93,7 @@ impl Pass<'_> {
                            or authorizer.class.name, or accept that with --no-acls";
             self.note(Severity::Blocking, FindingKind::Acl, "", message);
         } else if !is_enforced {
-            let message = "the source checks rights, and this cluster does not, so everybody can read the copies";
+            let message = "the source checks permissions, and this cluster does not, so everybody can read the copies";
             self.note(Severity::Warning, FindingKind::Acl, "", message);
         } else if !all.is_empty() && security.allows_without_rules {
             let message = "allow.everyone.if.no.acl.found is true here, so everybody may use a topic without ACLs: check that the source has \

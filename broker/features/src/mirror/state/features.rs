@@ -18,7 +18,7 @@ const OLDEST_FETCH: i16 = 4;
 /// Settings that name a Java class, and what that does.
 const PLUG_INS: [(&str, &str); 6] = [
     ("alter.config.policy.class.name", "checks settings"),
-    ("authorizer.class.name", "decides about rights, perhaps by more than ACLs"),
+    ("authorizer.class.name", "decides on permissions, perhaps by more than ACLs"),
     ("client.quota.callback.class", "chooses quotas"),
     ("create.topic.policy.class.name", "checks new topics"),
     ("principal.builder.class", "names principals"),

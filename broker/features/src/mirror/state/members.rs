@@ -41,7 +41,7 @@ impl Pass<'_> {
             let Some(theirs) = groups.get(group) else { continue };
             if let Some(member) = members.find(|member| !theirs.contains(*member)) {
                 let message = format!(
-                    "{member} is in Group:{group} only here, and the members of both clusters get the rights of both: see `highwater user-group list`"
+                    "{member} is in Group:{group} only here, and the members of both clusters get the permissions of both: see `highwater user-group list`"
                 );
                 self.note(Severity::Warning, FindingKind::User, group, &message);
             }

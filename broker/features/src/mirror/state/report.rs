@@ -50,7 +50,7 @@ pub async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Re
     let mut report = Report::default();
 
     pass.needed("the settings of topics", pass.plan_topics(&client, &topics).await);
-    pass.needed("the rights on topics", pass.check_reading(&client, &topics).await);
+    pass.needed("the permissions on topics", pass.check_reading(&client, &topics).await);
     // If the ACLs cannot be read, the pass has noted why. It may have a failure, which `needed` reports.
     let acls = pass.read_acls(&client, &topics).await.unwrap_or(None);
     pass.needed("ACLs", Ok(()));

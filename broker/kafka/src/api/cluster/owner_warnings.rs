@@ -56,7 +56,7 @@ fn dead_letters(image: &Image) -> Vec<String> {
         if !topic.is_empty() && !settings.contains_key(LETTER_OWNER) {
             let argument = shlex::try_quote(group).unwrap_or_default();
             warnings.push(format!(
-                "the dead letters of group {group} are written with the rights of the nodes: let its team run \
+                "the dead letters of group {group} are written with the permissions of the nodes: ask its team to run \
                  `highwater group alter {argument} --set {LETTER_TOPIC}={topic}`"
             ));
         }

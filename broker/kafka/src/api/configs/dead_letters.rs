@@ -54,7 +54,7 @@ pub(super) fn check<'a>(
     {
         return Err(Rejection::new(
             code,
-            format!("dead letters are written with the rights of the user who sets them up: {denial}"),
+            format!("dead letters are written with the permissions of the user who sets them up: {denial}"),
         ));
     }
 

@@ -82,7 +82,7 @@ impl<'a> Validator<'a> {
                         && let Err(denial) = reader.schema(&config.schemas.context, id)
                         && denial.code == Code::Denied
                     {
-                        message = format!("the topic refuses record {position}, and {denial}");
+                        message = format!("the topic rejects record {position}, and {denial}");
                     }
                     return Ok(Some(BadRecord { code: ErrorCode::InvalidRecord, message, position: Some(position) }));
                 }

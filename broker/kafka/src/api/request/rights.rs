@@ -47,7 +47,7 @@ impl RightsChecked {
 
 /// Says which right a client lacks.
 pub(crate) fn missing_right(operation: Operation) -> String {
-    format!("the client lacks the right {operation}")
+    format!("the client lacks the permission {operation}")
 }
 
 /// What a client may do, as of one image.

@@ -32,7 +32,7 @@ export function AccountPage() {
                 empty="You are in no group."
               />
             </Card>
-            <Card title="Your rights">
+            <Card title="Your permissions">
               <Table
                 rows={acls}
                 columns={ACL_COLUMNS}

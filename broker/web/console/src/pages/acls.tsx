@@ -172,7 +172,7 @@ export function Acls() {
         <Filter label="Filter by user or resource" value={filter} onInput={setFilter} />
         <div class="buttons">
           {acls.data && (
-            <Action label="Check rights" onlyReads>
+            <Action label="Check permissions" onlyReads>
               {(close) => <Check close={close} />}
             </Action>
           )}

@@ -19,7 +19,7 @@ function times<T>(title: string, value: (row: T) => number | null): Column<T> {
 }
 
 function stateOf({ state, is_rehearsal }: ClusterBackup): string {
-  return (is_rehearsal ? "rehearsal, " : "") + (STATES[state] ?? words(state));
+  return (is_rehearsal ? "test restore, " : "") + (STATES[state] ?? words(state));
 }
 
 const CLUSTERS: Column<ClusterBackup>[] = [

@@ -15,7 +15,7 @@ import { Reset } from "./reset";
 import { SettingTable } from "./settings";
 import { DeliveryBadge, Secret } from "./subscriptions";
 
-const NEW_OWNER = "You become the owner, so records are then read with your rights.";
+const NEW_OWNER = "You become the owner, so records are then read with your permissions.";
 
 type Props = { subscription: SubscriptionDetails };
 
@@ -184,7 +184,7 @@ function Buttons({ subscription }: Props) {
 export function SubscriptionPage({ name, tab = "delivery" }: { name: string; tab?: string }) {
   const loaded = useLoad("subscription", { name }, 2000);
   const { data } = loaded;
-  const about = data && `${data.topics.join(", ")} → ${data.url} · with the rights of ${data.owner}`;
+  const about = data && `${data.topics.join(", ")} → ${data.url} · with the permissions of ${data.owner}`;
   return (
     <>
       <Heading title={name} parent="Subscriptions" about={about}>

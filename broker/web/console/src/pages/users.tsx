@@ -44,7 +44,7 @@ const COLUMNS: Column<User>[] = [
   { title: "User", kind: "long", sort: ({ name }) => name, cell: ({ name }) => <strong>{name}</strong> },
   { title: "Mechanisms", kind: "long", cell: ({ mechanisms }) => <span class="muted">{mechanisms.join(", ")}</span> },
   {
-    title: "Rights",
+    title: "Permissions",
     kind: "long",
     cell: ({ name }) => <a href={link(["access", "acls"], { filter: name })}>Show ACLs</a>,
   },

@@ -179,7 +179,7 @@ impl Answer {
             200..=299 => return Ok(self.body),
             300..=399 => (Error::Invalid, "; use the URL that it redirects to"),
             401 | 419 => (Error::Denied, "; check the login for the catalog"),
-            403 => (Error::Denied, "; check the rights of the catalog's user"),
+            403 => (Error::Denied, "; check the permissions of the catalog's user"),
             404 if !self.is_json() => (Error::Unavailable, "; check the catalog's URL, and the proxy before it"),
             408 | 429 | 500.. => (Error::Unavailable, ""),
             _ => (Error::Invalid, ""),

@@ -15,7 +15,7 @@ use crate::units::human_duration;
 
 /// How long a failed read counts. A consumer that still needs the records fails again within this time.
 const READ_FAILURE_COUNTS: Duration = Duration::from_secs(60);
-const TAKE_OVER: &str = "`highwater backup take-over` ends the uploads and backups of the other cluster: run it only on the cluster that is to go on";
+const TAKE_OVER: &str = "`highwater backup take-over` stops the uploads and backups of the other cluster: run it only on the cluster that you are keeping";
 
 /// Why a node changes nothing in the bucket.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,7 +69,7 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         ),
         Fault::Unusable => (
             format!("{who} cannot use the bucket {url} ({})", first.problem.as_deref().unwrap_or_default()),
-            "Remove that cause; the nodes try again by themselves. If the bucket is lost, set remote.bucket to its copy or to a new one".to_owned(),
+            "Fix the cause, and the nodes retry automatically. If the bucket is lost, set remote.bucket to its copy or to a new one".to_owned(),
         ),
         Fault::NoOwner => (
             format!("{who} cannot find {cluster_id}/owner in the bucket {url}"),
@@ -88,7 +88,7 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         Fault::TakenOver(other) => (
             format!("for {who}, cluster {other} owns the bucket {url}"),
             format!(
-                "It was restored from this one, and has taken over. If that was meant, move the clients there, and stop this cluster. If it was a rehearsal, stop it now, because its retention deletes tiered records of this cluster after its remote.delete.delay.ms, and take the bucket back here. {TAKE_OVER}"
+                "It was restored from this one, and has taken over. If that was intended, move the clients there, and stop this cluster. If it was a test restore, stop it now, and then take the bucket back on this cluster. Otherwise its retention deletes tiered records of this cluster after its remote.delete.delay.ms. {TAKE_OVER}"
             ),
         ),
     };
@@ -154,7 +154,7 @@ pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem>
 
     let cause = format!("reads from the bucket fail on {} ({})", named(&nodes), reasons.first()?);
     let effects = vec!["consumers of these old records wait".to_owned()];
-    let advice = "Remove that cause, or run `highwater backup verify --read-data`. If that says that an object is lost and you have no copy, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
+    let advice = "Fix the cause, or run `highwater backup verify --read-data`. If that says that an object is lost and you have no copy, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to the end of that object. This problem ends a minute after the last failure";
     Some(problem(nodes, cause, effects, advice))
 }
 
@@ -181,7 +181,7 @@ pub(super) fn forgotten_backups(remote: &Remote) -> Option<String> {
     let mut off = remote.buckets.values().filter(|bucket| bucket.backup_interval.is_none());
     let last = escaped(off.find_map(|bucket| bucket.backup_failure.as_ref())?);
     Some(format!(
-        "backups have ended, because remote.backup.ms is no longer set ({last}): set it again, or to -1 if that was meant"
+        "backups have ended, because remote.backup.ms is no longer set ({last}): set it again, or to -1 if that was intended"
     ))
 }
 

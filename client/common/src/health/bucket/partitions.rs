@@ -43,15 +43,15 @@ pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
     let (cause, advice) = match reason(&restoring) {
         Some(why) => (
             format!("a restore is stuck ({why})"),
-            "Remove that cause, and it continues by itself. To give up, delete the restored topic",
+            "Fix the cause, and the restore resumes automatically. To cancel it, delete the restored topic",
         ),
         None if is_unfinished => (
             "a restore is running".to_owned(),
-            "Wait for `highwater restore`. If it was interrupted, run it again; `highwater backup cancel-restore` gives it up",
+            "Wait for `highwater restore`. If it was interrupted, run it again. To cancel it, run `highwater backup cancel-restore`",
         ),
         None => (
             "a restore is running".to_owned(),
-            "It continues by itself; `highwater topic describe` shows how far it is",
+            "It continues automatically. `highwater topic describe` shows its progress",
         ),
     };
     Some(Problem { kind: Cause::Restoring, ..problem(leaders(&restoring), cause, effects, advice) })
@@ -76,7 +76,7 @@ pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeByt
 
     let effects = vec![waiting(&late)?];
     let (cause, advice) = match reason(&late) {
-        Some(why) => (format!("uploads fail ({why})"), "Remove that cause; the nodes try again by themselves"),
+        Some(why) => (format!("uploads fail ({why})"), "Fix the cause, and the nodes retry automatically"),
         None => (
             "uploads are far behind".to_owned(),
             "Check the network to the bucket, and remote.log.manager.copy.max.bytes.per.second",

@@ -86,7 +86,7 @@ fn an_owner_that_is_not_ours_has_its_causes_named() {
     ] {
         let remote = changed(|bucket, _| bucket.owner = owner);
         check(&remote, &[cause], &[]);
-        check(&remote, &["ends the uploads and backups of the other cluster"], &[]);
+        check(&remote, &["stops the uploads and backups of the other cluster"], &[]);
     }
 }
 

@@ -205,7 +205,7 @@ fn describe_move(
     let size = sizes.values().copied().max().unwrap_or(planned.replica_bytes);
     let bytes_left = receivers.iter().map(|node_id| size - sizes.get(node_id).copied().unwrap_or(0)).sum();
     let obstacle = match planned.missing_node(image, |node_id| node.is_alive(node_id)) {
-        Some(missing) if !node.is_alive(missing) => Some(format!("node {missing} is silent")),
+        Some(missing) if !node.is_alive(missing) => Some(format!("node {missing} is down")),
         Some(missing) if waiting.is_some() && image.operations.mode(missing) == Mode::Drained => {
             Some(format!("node {missing} is drained"))
         }

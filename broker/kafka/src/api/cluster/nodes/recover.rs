@@ -141,7 +141,7 @@ fn check(
     let partition = image.partition(id.0, id.1).ok_or_else(unknown)?;
     let raft_id = if shell.node.is_alive(node_id) { partition.raft_id_on(node_id) } else { None };
     let Some(raft_id) = raft_id else {
-        let reason = format!("broker {node_id} is silent, or has no replica of it");
+        let reason = format!("broker {node_id} is down, or has no replica of it");
         return Err(Rejection::new(ErrorCode::EligibleLeadersNotAvailable, reason));
     };
 
