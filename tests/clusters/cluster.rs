@@ -42,10 +42,10 @@ const SETTINGS: &[(&str, &str)] = &[
 /// Expected warnings: about clients that disconnect, nodes that are stopped, and disks without power.
 const EXPECTED: &[&str] = &[
     "connection closed",
-    "node is silent",
+    "node is unreachable",
     "the disk is nearly full",
     "failed to connect to another node",
-    "fencing a silent node",
+    "fencing an unreachable node",
     "a majority of the replicas does not answer",
     "os error 5",
 ];

@@ -6,7 +6,8 @@ use highwater_client::{Client, Commit, Record, StartFrom};
 use highwater_tests::cluster::{Cluster, Setup};
 
 const DEADLINE: Duration = Duration::from_secs(60);
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "a majority of the replicas does not answer"];
 
 /// Sends failed for 40 s, although the cluster had a new leader after 2: only a timeout made the client look for it.
 /// This client has no timeouts.

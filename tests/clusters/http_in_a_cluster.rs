@@ -12,7 +12,8 @@ use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use serde_json::json;
 
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "a majority of the replicas does not answer"];
 
 /// Returns one record for each of three partitions.
 fn records(name: &str) -> String {

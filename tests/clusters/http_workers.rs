@@ -8,7 +8,8 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::wait;
 use serde_json::{Value, json};
 
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "a majority of the replicas does not answer"];
 const RECEIVE: &str = "/v1/queues/g/receive";
 const SETTLE: &str = "/v1/queues/g/settle";
 const DEADLINE: Duration = Duration::from_secs(60);

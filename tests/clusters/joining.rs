@@ -24,7 +24,7 @@ const WHOLE_WITHIN: Duration = Duration::from_secs(60);
 const WRITES_WITHIN: Duration = Duration::from_secs(30);
 /// Expected warnings about a node that is stopped, or waits to be registered again.
 const EXPECTED: &[&str] =
-    &["connection closed", "node is silent", "fencing a silent node", "node registration rejected"];
+    &["connection closed", "node is unreachable", "fencing an unreachable node", "node registration rejected"];
 
 /// What a node says of a replica whose log is damaged.
 const OUT_OF_USE: &str = "replica went offline";

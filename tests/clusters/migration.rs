@@ -20,8 +20,8 @@ const DEADLINE: Duration = Duration::from_secs(20);
 /// What nodes may complain of during the change, and afterwards about the client that does not move.
 const EXPECTED: &[&str] = &[
     "connection closed",
-    "node is silent",
-    "fencing a silent node",
+    "node is unreachable",
+    "fencing an unreachable node",
     "rejected a connection",
     "security.enforce",
     "would-deny",

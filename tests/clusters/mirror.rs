@@ -9,8 +9,8 @@ use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 
 const EXPECTED: &[&str] = &[
-    "node is silent",
-    "fencing a silent node",
+    "node is unreachable",
+    "fencing an unreachable node",
     "a majority of the replicas does not answer",
     "lost the broker",
     "cannot reach some brokers",

@@ -25,8 +25,8 @@ const TAKEN: &str = "new connections get the new certificate";
 /// What nodes may complain of.
 const EXPECTED: &[&str] = &[
     "connection closed",
-    "node is silent",
-    "fencing a silent node",
+    "node is unreachable",
+    "fencing an unreachable node",
     "cannot use the new certificate",
     "once this certificate has expired",
     "failed to connect to another node",

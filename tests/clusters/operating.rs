@@ -34,7 +34,7 @@ const NOTICED_WITHIN: Duration = Duration::from_secs(30);
 /// How long partitions may take to move.
 const MOVES_WITHIN: Duration = Duration::from_secs(60);
 /// What nodes may complain of: a client that ended while it was answered, and a node that was killed.
-const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node"];
+const EXPECTED: &[&str] = &["connection closed", "node is unreachable", "fencing an unreachable node"];
 /// What a node may complain of when both others are down.
 const WITHOUT_MAJORITY: &[&str] = &["a majority of the replicas does not answer"];
 const BY_RACK: &[(&str, &str)] =
@@ -329,7 +329,7 @@ fn metrics_and_probes_describe_a_cluster() {
         "node is alive",
         "single (3 partitions)",
         "this node now leads more partitions",
-        "node is silent",
+        "node is unreachable",
     ] {
         assert!(said.iter().any(|line| line.contains(event)), "no line says: {event}");
     }

@@ -12,7 +12,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
 const WITHIN: Duration = Duration::from_secs(30);
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "node 2 answered at the address of node 3"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "node 2 answered at the address of node 3"];
 
 /// Waits until the metrics of a node have all these lines.
 fn wait_for_metrics(cluster: &Cluster, node: usize, lines: &[&str]) {
@@ -90,7 +91,7 @@ fn a_client_finds_its_leader_after_another_broker_answered_at_the_address() {
         records.expect("reads").len()
     };
     assert_eq!(runtime.block_on(async { tokio::time::timeout(WITHIN, exchange).await }), Ok(1));
-    cluster.finish(&["node is silent", "connection closed"]);
+    cluster.finish(&["node is unreachable", "connection closed"]);
 }
 
 /// `kafka_brokers` counted every node that had ever registered.

@@ -10,7 +10,7 @@ use tokio::runtime::Runtime;
 
 const WITHIN: Duration = Duration::from_secs(60);
 /// What nodes may complain of on a busy host.
-const EXPECTED: &[&str] = &["connection closed", "node is silent"];
+const EXPECTED: &[&str] = &["connection closed", "node is unreachable"];
 
 fn prepare(nodes: usize, settings: &'static [(&'static str, &'static str)]) -> Cluster {
     Cluster::prepare(Setup { nodes, has_network: false, disk_bytes: None, settings })

@@ -14,7 +14,8 @@ use highwater_tests::{calls, wait};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const OFFSETS: &str = "__consumer_offsets";
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "a majority of the replicas does not answer"];
 const SETTINGS: &[(&str, &str)] = &[("push.allow", "127.0.0.1:*"), ("offsets.topic.num.partitions", "1")];
 
 /// Starts three nodes with a topic `t` of one partition, and a subscription `s` that sends single records.

@@ -19,8 +19,8 @@ const RECORDS: usize = 100;
 /// Expected warnings about lost nodes and about a replica that continues alone.
 pub(crate) const EXPECTED: &[&str] = &[
     "connection closed",
-    "node is silent",
-    "fencing a silent node",
+    "node is unreachable",
+    "fencing an unreachable node",
     "node registration rejected",
     "rejected a connection of another node",
     "a majority of the replicas does not answer",

@@ -13,8 +13,12 @@ const WITHIN: Duration = Duration::from_secs(60);
 /// Acknowledged records between two steps.
 const LOAD: usize = 200;
 /// Expected warnings about a node that is killed.
-const KILLED: &[&str] =
-    &["connection closed", "node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const KILLED: &[&str] = &[
+    "connection closed",
+    "node is unreachable",
+    "fencing an unreachable node",
+    "a majority of the replicas does not answer",
+];
 /// Expected warnings of a node that a new one reaches before the list with it does.
 const NOT_LISTED_YET: &[&str] = &["names no host in cluster.nodes", "is not listed as a peer"];
 const SETTINGS: &[(&str, &str)] = &[("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "6")];

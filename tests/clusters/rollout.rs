@@ -8,8 +8,8 @@ use highwater_tests::{http, programs, wait};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const EXPECTED: &[&str] = &[
-    "node is silent",
-    "fencing a silent node",
+    "node is unreachable",
+    "fencing an unreachable node",
     "a majority of the replicas does not answer",
     "registration rejected",
     "data directory",

@@ -9,7 +9,8 @@ use highwater_tests::wait;
 use tokio::sync::watch;
 
 const DEADLINE: Duration = Duration::from_secs(60);
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const EXPECTED: &[&str] =
+    &["node is unreachable", "fencing an unreachable node", "a majority of the replicas does not answer"];
 const RECORDS: usize = 300;
 
 #[tokio::test]

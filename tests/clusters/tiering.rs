@@ -86,5 +86,10 @@ fn a_new_replica_copies_only_the_tail_and_serves_all_records() {
         values
     });
     assert!(values.iter().eq((0..RECORDS).map(value).collect::<Vec<_>>().iter()), "the records differ");
-    cluster.finish(&["connection closed", "node is silent", "fencing a silent node", "node registration rejected"]);
+    cluster.finish(&[
+        "connection closed",
+        "node is unreachable",
+        "fencing an unreachable node",
+        "node registration rejected",
+    ]);
 }

@@ -16,7 +16,8 @@ use highwater_tests::size::scaled;
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
 /// Expected warnings about a node that is stopped, or is not let in.
-const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node", "registration rejected"];
+const EXPECTED: &[&str] =
+    &["connection closed", "node is unreachable", "fencing an unreachable node", "registration rejected"];
 const WITH_TLS: &[(&str, &str)] = &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")];
 const SETUP: Setup = Setup { nodes: 3, has_network: false, disk_bytes: None, settings: WITH_TLS };
 

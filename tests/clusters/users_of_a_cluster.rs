@@ -93,5 +93,5 @@ fn a_deleted_user_reads_nothing_more_from_any_node() {
     };
     let after = (0..scaled(1, 20)).map(delete_while_reading).fold(i64::MIN, i64::max);
     assert!(after < GONE_AFTER_MS, "a record of {after} ms after the deletion");
-    cluster.finish(&["unknown user", "its user was deleted", "node is silent"]);
+    cluster.finish(&["unknown user", "its user was deleted", "node is unreachable"]);
 }

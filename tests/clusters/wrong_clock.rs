@@ -56,7 +56,7 @@ fn a_wrong_clock_deletes_nothing_and_is_named() {
     assert_eq!(records.len(), 4);
     assert!(records.iter().all(|record| record.timestamp.abs_diff(begun_ms) < 3_600_000), "{records:?}");
     assert_eq!(cluster.operate(&["group", "list", "--json"]).lines().count(), GROUPS.len());
-    cluster.finish(&["the clock of this host", "node is silent"]);
+    cluster.finish(&["the clock of this host", "node is unreachable"]);
 }
 
 /// After a power cut, two nodes came back, one with a slow clock. It stamped records and offsets with its own time, and they

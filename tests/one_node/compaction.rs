@@ -142,7 +142,7 @@ fn followers_compact_their_replicas() {
     let mut late = Reader::default();
     while late.read(&mut wire) > 0 {}
     assert_eq!(late.newest, expected, "who follows has the newest of each key");
-    cluster.finish(&["node is silent"]);
+    cluster.finish(&["node is unreachable"]);
 }
 
 /// The segments in a log's folder, oldest first.

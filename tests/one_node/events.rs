@@ -294,7 +294,9 @@ fn events_tell_of_a_silent_node_and_its_successors() {
         event["nodes"] == json!(others) && event["fields"]["node_id"] == (lost + 1).to_string().as_str()
     };
     wait::until("both others miss it", WITHIN, || {
-        named(&address, "node is silent; its partitions elect new leaders if they have a majority").iter().any(is_seen)
+        named(&address, "node is unreachable; its partitions elect new leaders if they have a majority")
+            .iter()
+            .any(is_seen)
     });
     assert!(events(&address, &["--level", "warn"]).iter().all(|event| event["level"] != "INFO"));
     let all = run(&address, &["cluster", "events"]);

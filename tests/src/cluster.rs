@@ -24,6 +24,9 @@ const FEW_COORDINATORS: &[(&str, &str)] =
 
 /// What nodes may warn of in any test: a busy host holds up their heartbeats, connections, writes and flushes, too.
 const ON_A_BUSY_HOST: &[&str] = &[
+    "node is unreachable",
+    "fencing an unreachable node",
+    // Older releases use these words for the two warnings above.
     "node is silent",
     "fencing a silent node",
     "a majority of the replicas does not answer",

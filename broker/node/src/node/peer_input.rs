@@ -264,6 +264,6 @@ fn log_loss(node_id: i32, is_expected: bool) {
     if is_expected {
         tracing::info!(node_id, "another node shut down");
     } else {
-        tracing::warn!(node_id, "node is silent; its partitions elect new leaders if they have a majority");
+        tracing::warn!(node_id, "node is unreachable; its partitions elect new leaders if they have a majority");
     }
 }

@@ -109,7 +109,7 @@ impl Node {
         let own = self.identity.node_id;
         for broker in image.brokers.values().filter(|broker| broker.node_id != own && !broker.is_fenced) {
             if self.context.heartbeats.last_heard(broker.node_id).after_ms(FENCE_MS) <= clock.now {
-                tracing::warn!(node_id = broker.node_id, "fencing a silent node");
+                tracing::warn!(node_id = broker.node_id, "fencing an unreachable node");
                 let node_id = broker.node_id;
                 let directory_id = broker.directory_id;
                 drop(self.ask_controller(Request::Fence { node_id, directory_id }, clock, outbox));

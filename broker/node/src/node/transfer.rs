@@ -112,7 +112,7 @@ impl Node {
             .receiving
             .extract_if(.., |_, incoming| incoming.response.is_none() && is_late(incoming.last_activity, 0));
         for (partition_id, _) in silent {
-            log_interruption(partition_id, "the leader is silent");
+            log_interruption(partition_id, "the leader is unreachable");
         }
 
         // A transfer stays listed while its piece is handled. Otherwise the leader could start a second one meanwhile.

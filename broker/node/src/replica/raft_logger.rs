@@ -40,7 +40,8 @@ impl Drain for Bridge {
 /// Returns what operators should read for a warning of Raft, or `None` if they have nothing to do.
 fn for_operators(warning: String) -> Option<String> {
     if warning.ends_with("since quorum is not active") {
-        let reworded = "stepped down as leader: a majority of the replicas does not answer; start the silent nodes";
+        let reworded =
+            "stepped down as leader: a majority of the replicas does not answer; start the nodes that are down";
         return Some(reworded.to_owned());
     }
     // The replica applies these changes next. If there is still no leader then, it campaigns at its next timeout.
