@@ -46,7 +46,7 @@ mod workload_identity;
 use std::io::{BufRead, BufReader};
 use std::time::{Duration, Instant};
 
-use highwater_tests::command::{ERROR, KillOnDrop, NOT_FOUND, OK, TIMED_OUT, UNHEALTHY, USAGE, finish, spawn};
+use highwater_tests::command::{ERROR, KillOnDrop, NOT_FOUND, TIMED_OUT, UNHEALTHY, USAGE, finish, spawn};
 use highwater_tests::loopback::unused_address;
 use highwater_tests::node::TestNode;
 use highwater_tests::process::any_port;

@@ -82,7 +82,7 @@ fn one_four_three(clients: Clients, during: impl Fn(&mut Cluster, usize)) -> (Cl
     assert!(cluster.operate(&["cluster", "health", "--wait", "60"]).contains("node 2 is drained"));
     work();
     cluster.operate(&["cluster", "undrain", "2", "--wait"]);
-    assert!(column(&cluster, "leads")[1] > 0);
+    assert!(column(&cluster, "leads")[1].as_u64() > Some(0));
 
     cluster.operate(&["cluster", "remove", "1", "--yes"]);
     during(&mut cluster, 1);
