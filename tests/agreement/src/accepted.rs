@@ -80,7 +80,8 @@ const fn dropped(key: ApiKey, below: i16) -> Accepted {
         kafka: "closed",
         ours: "{*",
         reason: Reason::OldVersion,
-        words: "Apache Kafka 4.4 closes the connection. Clients as old as Kafka 3.9 still send this version.",
+        words: "Kafka 4.4 no longer supports these versions, and closes the connection. Highwater answers them, \
+            because Kafka 3.9 did and older clients still send them.",
     }
 }
 
@@ -97,21 +98,38 @@ const fn stays(
 }
 
 const ALL: RangeInclusive<i16> = i16::MIN..=i16::MAX;
-const EMPTY_COMMIT: &str = "A commit of a transaction without any partition succeeds, as an abort does.";
-const LATE_COMMIT: &str =
-    "A commit that comes after an abort by the server gets the error that Kafka Streams survives.";
-const NO_RETRY: &str =
-    "A fenced producer stays fenced. Kafka takes its request for a retry, and may give it the epoch of its successor.";
-const ONCE: &str = "A response lists each group and offset once, even if the request names it several times. Otherwise, \
-    a short request could take any amount of memory.";
-const STRICT: &str = "The protocol requires tags in ascending order. Otherwise, Highwater closes the connection.";
-const UNSERVED: &str = "Highwater advertises only keys that it serves.";
-const INSIDE: &str =
-    "Kafka's handler fails with an exception. Highwater accepts or rejects the request by the protocol's rules.";
-const HEADER: &str =
-    "Highwater checks the header and the CRC of a batch, and its records only if a topic setting needs them.";
-const ELR: &str = "Kafka's eligible leader replicas set min.insync.replicas for the cluster, and forbid changing it \
-    for one broker.";
+const EMPTY_COMMIT: &str = "A producer commits a transaction that contains no partitions, with EndTxn v5. Kafka \
+    returns `INVALID_TXN_STATE`. Highwater accepts the commit, just as it accepts the abort of an empty transaction.";
+const LATE_COMMIT: &str = "A producer sends a commit with EndTxn v5 after the broker has aborted the transaction. \
+    Kafka returns `INVALID_TXN_STATE`. Highwater returns `PRODUCER_FENCED`, because Kafka Streams can recover from \
+    that error.";
+const NO_RETRY: &str = "A fenced producer sends EndTxn v5 after the producer that replaced it has ended a \
+    transaction. Kafka treats the request as a retry: it returns either `INVALID_TXN_STATE`, or success with the new \
+    producer's epoch. Highwater returns `PRODUCER_FENCED`.";
+const ONCE: &str = "If a request names the same group or partition several times, Kafka repeats it in the \
+    response. Highwater lists it once, so that a short request cannot use an unlimited amount of memory.";
+const STRICT: &str = "The protocol requires tagged fields in ascending order of their tags. If a request \
+    repeats a tag or has tags out of order, Kafka still answers it. Highwater closes the connection.";
+const UNSERVED: &str = "Kafka lists some APIs that Highwater does not implement. Highwater lists only the \
+    [APIs that it serves](../build/kafka-clients.md#apis).";
+const INSIDE: &str = "Kafka fails with an internal exception on some unusual requests. It then returns \
+    `UNKNOWN_SERVER_ERROR`, or does not answer. Highwater either serves the request or returns a specific error. For \
+    example, Highwater returns `UNKNOWN_TOPIC_ID` if Metadata asks for a topic id of all zeros. If Fetch or \
+    ListOffsets has an unknown isolation level, Highwater uses `read_uncommitted`. The other requests that make \
+    Kafka fail are:<br>Fetch with a negative byte limit<br>IncrementalAlterConfigs with an unknown \
+    operation<br>DescribeTopicPartitions with an empty topic name<br>Produce with an impossible batch length, or \
+    with an unknown or wrong compression codec<br>OffsetFetch with a member epoch but no member id<br>ShareFetch or \
+    ShareAcknowledge with an unknown topic id<br>ShareFetch with an unknown acquire \
+    mode<br>DescribeShareGroupOffsets with an unknown partition or an empty list of \
+    partitions<br>AlterShareGroupOffsets with a negative partition number";
+const HEADER: &str = "Kafka parses every record of a produced batch. It returns `INVALID_RECORD` for a wrong \
+    record count or record length, and `UNKNOWN_SERVER_ERROR` for data that it cannot decompress. Highwater checks \
+    only the batch header and the CRC, so it accepts such a batch. Highwater parses the records only if a topic \
+    setting requires it, as compaction does.";
+const ELR: &str = "Kafka's Eligible Leader Replicas (ELR) feature sets a cluster-wide \
+    `min.insync.replicas`, which DescribeConfigs reports as a dynamic default. Kafka also returns `INVALID_CONFIG` \
+    if you set `min.insync.replicas` for a single broker. Highwater has no ELR. It reports the built-in default, and \
+    it lets you set the value for a single broker.";
 
 /// Returns all of them.
 pub fn all() -> impl Iterator<Item = &'static Accepted> {
@@ -140,7 +158,8 @@ const ACCEPTED: &[Accepted] = &[
         "api_keys[*]",
         ("absent", "{*"),
         Reason::Design,
-        "Highwater has requests of its own for nodes, events, lag, queues and subscriptions, with keys from 32000 on.",
+        "Highwater lists additional APIs for nodes, events, consumer lag, queues and subscriptions. Their API keys \
+        start at 32000. Kafka does not have these APIs.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -148,7 +167,7 @@ const ACCEPTED: &[Accepted] = &[
         "api_keys[*].min_version",
         ("*", "0"),
         Reason::OldVersion,
-        "Kafka 3.9 served these versions.",
+        "For the APIs in the previous row, Highwater advertises a lower minimum version than Kafka 4.4 does.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -156,7 +175,7 @@ const ACCEPTED: &[Accepted] = &[
         "api_keys[*].min_version",
         ("2", "1"),
         Reason::OldVersion,
-        "Kafka 3.9 served these versions.",
+        "For the APIs in the previous row, Highwater advertises a lower minimum version than Kafka 4.4 does.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -164,7 +183,8 @@ const ACCEPTED: &[Accepted] = &[
         "supported_features",
         ("*", "0 elements"),
         Reason::Design,
-        "Features start at level 0, which old Java clients reject. Highwater lists them from version 4 on.",
+        "Kafka lists supported features in ApiVersions v3 and later. Highwater returns an empty list in v3, and lists \
+        its features in v4 and later. Highwater's features have a minimum level of 0, which old Java clients reject.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -172,7 +192,8 @@ const ACCEPTED: &[Accepted] = &[
         "finalized_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version, share.version and transaction.version.",
+        "Kafka lists all of its versioned features, such as `metadata.version`. Highwater has only three of them: \
+        `group.version`, `share.version` and `transaction.version`.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -180,7 +201,8 @@ const ACCEPTED: &[Accepted] = &[
         "supported_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version, share.version and transaction.version.",
+        "Kafka lists all of its versioned features, such as `metadata.version`. Highwater has only three of them: \
+        `group.version`, `share.version` and `transaction.version`.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -188,7 +210,9 @@ const ACCEPTED: &[Accepted] = &[
         "*_features[highwater.version]",
         ("absent", "{*"),
         Reason::Design,
-        "This feature is the level of Highwater's own formats on disk and between nodes.",
+        "Highwater lists the feature `highwater.version`, which Kafka does not have. Its \
+        [level](../operate/upgrade.md#feature-levels) determines the formats that Highwater uses on disk and between \
+        nodes.",
     ),
     stays(
         Some(ApiKey::Metadata),
@@ -196,7 +220,8 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*].error_code",
         ("UnknownTopicOrPartition", "0"),
         Reason::Design,
-        "Highwater answers when the new topic is ready. Kafka answers at once that the topic is unknown.",
+        "A Metadata request creates a topic automatically. Kafka returns `UNKNOWN_TOPIC_OR_PARTITION` immediately, so \
+        the client must ask again. Highwater waits until the topic is ready, and returns its id and partitions.",
     ),
     stays(
         Some(ApiKey::Metadata),
@@ -204,7 +229,8 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*].partitions",
         ("0 elements", "1 elements"),
         Reason::Design,
-        "Highwater answers when the new topic is ready. Kafka answers at once that the topic is unknown.",
+        "A Metadata request creates a topic automatically. Kafka returns `UNKNOWN_TOPIC_OR_PARTITION` immediately, so \
+        the client must ask again. Highwater waits until the topic is ready, and returns its id and partitions.",
     ),
     stays(
         Some(ApiKey::Metadata),
@@ -212,7 +238,8 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*].topic_id",
         ("0000*", "id:*"),
         Reason::Design,
-        "Highwater answers when the new topic is ready. Kafka answers at once that the topic is unknown.",
+        "A Metadata request creates a topic automatically. Kafka returns `UNKNOWN_TOPIC_OR_PARTITION` immediately, so \
+        the client must ask again. Highwater waits until the topic is ready, and returns its id and partitions.",
     ),
     stays(
         Some(ApiKey::Metadata),
@@ -250,7 +277,9 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[max.decompressed.message.bytes]*",
         ("*2147483639*", "*268435456*"),
         Reason::Design,
-        "A batch of some kilobytes can decompress to gigabytes. No client writes batches of more than 256 MiB.",
+        "This setting limits the size of a batch after decompression. Kafka's default is about 2 GiB. Highwater's \
+        default is 256 MiB, because a batch of a few kilobytes can decompress to gigabytes, and clients do not write \
+        batches above 256 MiB.",
     ),
     stays(
         None,
@@ -258,7 +287,7 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[delete.protection]",
         ("absent", "{*"),
         Reason::Design,
-        "This topic setting protects a topic from deletion.",
+        "Highwater lists this topic setting, which protects a topic from deletion. Kafka does not have the setting.",
     ),
     stays(
         None,
@@ -266,7 +295,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[compaction.keep.last.record]",
         ("absent", "{*"),
         Reason::Design,
-        "This topic setting keeps the last tombstone of a partition, which Kafka always does.",
+        "Kafka always keeps the last record of a partition, even if it is an expired tombstone. Highwater's compaction \
+        may remove that record, unless you turn on this topic setting. Kafka does not have the setting.",
     ),
     stays(
         None,
@@ -274,7 +304,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[delivery.delay.enable]",
         ("absent", "{*"),
         Reason::Design,
-        "This topic setting lets queues hold records back until they are due.",
+        "Highwater lists this topic setting, which lets share groups [delay a \
+        record](../build/queues.md#deliver-later) until its delivery time. Kafka does not have the setting.",
     ),
     stays(
         None,
@@ -282,7 +313,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[*schema.*]",
         ("absent", "{*"),
         Reason::Design,
-        "These topic settings belong to the schema registry.",
+        "Highwater lists these topic settings for its built-in [schema registry](../build/schemas.md). Kafka does not \
+        have them.",
     ),
     stays(
         None,
@@ -290,7 +322,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[*.subject.name.strategy]",
         ("absent", "{*"),
         Reason::Design,
-        "These topic settings belong to the schema registry.",
+        "Highwater lists these topic settings for its built-in [schema registry](../build/schemas.md). Kafka does not \
+        have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -298,7 +331,8 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[registry.max.bytes]",
         ("absent", "{*"),
         Reason::Design,
-        "This setting limits the schema registry.",
+        "Highwater lists this broker setting, which limits the storage of its schema registry. Kafka does not have \
+        the setting.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -306,7 +340,8 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[remote.*]",
         ("absent", "{*"),
         Reason::Design,
-        "These settings belong to the bucket of tiered storage and backups.",
+        "Highwater lists additional broker settings that configure the bucket for tiered storage and backups. Kafka \
+        does not have them.",
     ),
     stays(
         None,
@@ -314,7 +349,9 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[errors.deadletterqueue.on.failure]",
         ("absent", "{*"),
         Reason::Design,
-        "This group setting says whether a dead letter that cannot be written is dropped.",
+        "If a [dead letter](../build/queues.md#keep-records-that-fail) cannot be written, Kafka drops it after five \
+        attempts. Highwater keeps trying, unless you change this group setting to `drop`. Kafka does not have the \
+        setting.",
     ),
     stays(
         None,
@@ -322,7 +359,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[share.record.max.age.ms]",
         ("absent", "{*"),
         Reason::Design,
-        "This group setting limits the age of the records that a share group gets.",
+        "Highwater lists this group setting, which limits the age of the records that a share group receives. Kafka \
+        does not have the setting.",
     ),
     stays(
         None,
@@ -330,7 +368,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[share.retry.backoff.ms]",
         ("absent", "{*"),
         Reason::Design,
-        "This group setting delays the next attempt of a record.",
+        "Highwater lists this group setting, which makes a share group wait before it redelivers a failed record. \
+        Kafka does not have the setting.",
     ),
     stays(
         None,
@@ -338,7 +377,8 @@ const ACCEPTED: &[Accepted] = &[
         "*configs[flush.mode]",
         ("absent", "{*"),
         Reason::Design,
-        "This topic setting says whether records are flushed before they are acknowledged.",
+        "Highwater lists this topic setting, which controls whether records are flushed to disk before they are \
+        acknowledged. Kafka does not have the setting.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -346,7 +386,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[*.replication.throttled.rate]",
         ("absent", "{*"),
         Reason::Design,
-        "Kafka accepts these settings, but does not list them.",
+        "Both brokers accept these settings. Kafka omits them from DescribeConfigs, and Highwater lists them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -354,7 +394,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[cluster.balance]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -362,7 +402,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.flush.mode]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -370,7 +410,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.free.space.floor.bytes]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -378,7 +418,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[security.enforce]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -386,7 +426,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.journal.dir]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -394,7 +434,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.journal.file.bytes]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -402,7 +442,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.unsynced.max.bytes]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -410,7 +450,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[log.scrub.bytes.per.second]",
         ("absent", "{*"),
         Reason::Design,
-        "Only Highwater has this setting.",
+        "Highwater lists these [broker settings](configuration.md). Kafka does not have them.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),
@@ -418,7 +458,7 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[super.users]",
         ("absent", "{*"),
         Reason::Design,
-        "Kafka reads this setting, but does not list it.",
+        "Both brokers use `super.users`. Kafka omits it from DescribeConfigs, and Highwater lists it.",
     ),
     stays(
         Some(ApiKey::CreateTopics),
@@ -426,7 +466,8 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*]*",
         ("*", "*"),
         Reason::Design,
-        "Some names that begin with two underscores are reserved for internal topics.",
+        "Kafka lets a client create `__consumer_offsets` and `__transaction_state`. Highwater reserves these names \
+        for its internal topics, and returns `INVALID_REQUEST`.",
     ),
     stays(
         Some(ApiKey::Produce),
@@ -434,7 +475,8 @@ const ACCEPTED: &[Accepted] = &[
         "",
         ("silent", "{*"),
         Reason::Defect,
-        "Kafka never answers if the records are null or a topic is named twice, and the client times out.",
+        "If the records field of a Produce request is null, Kafka never answers, and the client times out. Highwater \
+        returns an error.",
     ),
     stays(
         Some(ApiKey::AlterConfigs),
@@ -442,7 +484,8 @@ const ACCEPTED: &[Accepted] = &[
         "",
         ("silent", "{*"),
         Reason::Defect,
-        "Kafka never answers if the records are null or a topic is named twice, and the client times out.",
+        "If an AlterConfigs request names a topic twice, Kafka never answers, and the client times out. Highwater \
+        returns `INVALID_REQUEST`.",
     ),
     stays(Some(ApiKey::ListOffsets), "times/isolation-2", "topics[*]*", ("*", "*"), Reason::Defect, INSIDE),
     stays(Some(ApiKey::Fetch), "offsets/isolation-*", "*", ("*", "*"), Reason::Defect, INSIDE),
@@ -469,7 +512,8 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*]*",
         ("*", "*"),
         Reason::Design,
-        "Kafka returns a record that DeleteRecords removed. Highwater returns nothing below the log start.",
+        "A client asks for the offset with the highest timestamp after a DeleteRecords request. Kafka may return the \
+        offset of a deleted record. Highwater never returns an offset below the log start offset.",
     ),
     stays(
         Some(ApiKey::DescribeLogDirs),
@@ -477,7 +521,8 @@ const ACCEPTED: &[Accepted] = &[
         "*.partition_size",
         ("*", "*"),
         Reason::Design,
-        "Each segment starts with an internal entry of 31 bytes.",
+        "Highwater reports a larger partition size than Kafka does for the same records, because each of Highwater's \
+        segments starts with 31 bytes of internal data.",
     ),
     stays(
         Some(ApiKey::DescribeTopicPartitions),
@@ -493,7 +538,8 @@ const ACCEPTED: &[Accepted] = &[
         "*",
         ("{cut: *", "absent"),
         Reason::Design,
-        "Highwater sends only whole batches. Kafka adds the beginning of the next one, which every client ignores.",
+        "If the byte limit of a fetch falls inside a batch, Kafka sends the first part of that batch, and clients \
+        ignore that part. Highwater sends only whole batches.",
     ),
     stays(
         Some(ApiKey::Produce),
@@ -522,7 +568,9 @@ const ACCEPTED: &[Accepted] = &[
         "responses[*].*",
         ("*", "*"),
         Reason::Design,
-        "Only compaction may set the time at which a tombstone is removed. If producers could, deletions might get lost.",
+        "A producer sends a batch with the delete horizon flag, which sets the time at which compaction removes the \
+        batch's tombstones. Kafka accepts the batch. Highwater returns `INVALID_RECORD`, because consumers could \
+        miss a deletion if its tombstone were removed too early.",
     ),
     stays(
         Some(ApiKey::Produce),
@@ -530,7 +578,8 @@ const ACCEPTED: &[Accepted] = &[
         "responses[*]*",
         ("*", "*"),
         Reason::Design,
-        "Clients must not write transaction markers. Kafka's error makes them try again.",
+        "Both brokers reject a transaction marker (a control batch) from a client. Kafka returns \
+        `NOT_ENOUGH_REPLICAS`, which makes the client retry. Highwater returns `INVALID_RECORD`, which does not.",
     ),
     stays(Some(ApiKey::EndTxn), "ends/nothing-committed", "*", ("*", "*"), Reason::Design, EMPTY_COMMIT),
     stays(
@@ -547,7 +596,9 @@ const ACCEPTED: &[Accepted] = &[
         "*",
         ("*", "*"),
         Reason::Design,
-        "The request waits until the open transaction is aborted. Kafka lets the client ask again, which sarama does not.",
+        "A producer sends InitProducerId while its transaction is open, so the broker aborts that transaction. Kafka \
+        returns `CONCURRENT_TRANSACTIONS`, and expects the client to retry. Highwater waits for the abort and then \
+        returns success, because the Go client sarama does not retry.",
     ),
     stays(
         Some(ApiKey::InitProducerId),
@@ -555,7 +606,9 @@ const ACCEPTED: &[Accepted] = &[
         "error_code",
         ("ConcurrentTransactions", "*Producer*"),
         Reason::Design,
-        "A fenced producer cannot abort the transaction of its successor.",
+        "A producer sends InitProducerId with a wrong epoch while a transaction is open. Kafka returns \
+        `CONCURRENT_TRANSACTIONS`. Highwater returns `PRODUCER_FENCED` (`INVALID_PRODUCER_EPOCH` in v3), so that a \
+        fenced producer cannot abort the transaction of the producer that replaced it.",
     ),
     stays(
         Some(ApiKey::InitProducerId),
@@ -563,7 +616,9 @@ const ACCEPTED: &[Accepted] = &[
         "producer_epoch",
         ("2", "3"),
         Reason::Design,
-        "A producer that was restored from a checkpoint gets an epoch that its predecessor does not have.",
+        "A producer that was restored from a checkpoint sends InitProducerId with the epoch from before its last \
+        EndTxn v5. Kafka returns the current epoch. Highwater returns a new epoch, so that the restored producer and \
+        the original producer never share an epoch.",
     ),
     stays(
         Some(ApiKey::EndTxn),
@@ -571,7 +626,9 @@ const ACCEPTED: &[Accepted] = &[
         "error_code",
         ("*Producer*", "0"),
         Reason::Design,
-        "Flink repeats the end of a transaction with the older protocol after a restart. It gets the answer of the first time.",
+        "A transaction has ended with EndTxn v5, which raises the producer epoch. The client then repeats the request \
+        in v4 or older with the previous epoch, as Flink does after a restart. Kafka returns `PRODUCER_FENCED` \
+        (`INVALID_PRODUCER_EPOCH` before v2). Highwater returns success, as it did for the first request.",
     ),
     stays(Some(ApiKey::EndTxn), "*-in-state/committed-by-previous", "*", ("*", "*"), Reason::Design, NO_RETRY),
     stays(Some(ApiKey::EndTxn), "*-in-state/aborted-by-previous", "*", ("*", "*"), Reason::Design, NO_RETRY),
@@ -605,7 +662,8 @@ const ACCEPTED: &[Accepted] = &[
         "*.log_start_offset",
         ("-1", "0"),
         Reason::Design,
-        "A batch that is rejected because of its transaction gets the log start, as other rejected batches do.",
+        "When a batch is rejected because of the state of its transaction, Kafka returns -1 as the log start offset. \
+        Highwater returns the actual log start offset, as it does for other rejected batches.",
     ),
     stays(
         Some(ApiKey::WriteTxnMarkers),
@@ -613,7 +671,9 @@ const ACCEPTED: &[Accepted] = &[
         "*.error_code",
         ("0", "TransactionCoordinatorFenced"),
         Reason::Design,
-        "Only its coordinator ends a transaction that it knows, so that all partitions get the same result.",
+        "A client sends a marker for a transaction that the coordinator still has open. Kafka writes the marker. \
+        Highwater returns `TRANSACTION_COORDINATOR_FENCED`, because only the coordinator can ensure that all \
+        partitions of the transaction get the same result.",
     ),
     stays(
         Some(ApiKey::DescribeProducers),
@@ -621,7 +681,8 @@ const ACCEPTED: &[Accepted] = &[
         "*.last_timestamp",
         ("now", "-1"),
         Reason::Design,
-        "The time is that of the last batch of the current epoch, like the sequence number. Markers do not count.",
+        "After a transaction marker has raised a producer's epoch, Kafka returns the timestamp of the marker. \
+        Highwater returns -1 until the producer writes a batch in the new epoch.",
     ),
     stays(Some(ApiKey::AlterConfigs), "others/broker-*", "responses[*]*", ("InvalidConfig", "0"), Reason::Absent, ELR),
     stays(
@@ -638,7 +699,8 @@ const ACCEPTED: &[Accepted] = &[
         "responses[*]",
         ("{*", "absent"),
         Reason::Defect,
-        "Kafka deletes the topic although the request is ambiguous, and reports both the deletion and an error.",
+        "A request names the same topic twice by name and once by id. Kafka deletes the topic, and returns both a \
+        success and `INVALID_REQUEST` for it. Highwater returns only `INVALID_REQUEST`.",
     ),
     stays(
         Some(ApiKey::OffsetFetch),
@@ -664,7 +726,8 @@ const ACCEPTED: &[Accepted] = &[
         "results[*].configs[allow.everyone.if.no.acl.found].*",
         ("*", "*"),
         Reason::Design,
-        "Kafka's own list lacks this setting, so it shows it as an unknown secret.",
+        "Kafka reports this setting as sensitive and hides its value, because the setting is missing from Kafka's \
+        list of known broker settings. Highwater shows the value.",
     ),
     stays(
         Some(ApiKey::DescribeUserScramCredentials),
@@ -672,7 +735,8 @@ const ACCEPTED: &[Accepted] = &[
         "",
         ("silent", "{*"),
         Reason::Defect,
-        "Kafka never answers a client that lacks the right.",
+        "If the client lacks permission for this request, Kafka never answers. Highwater returns an authorization \
+        error.",
     ),
     stays(
         Some(ApiKey::OffsetForLeaderEpoch),
@@ -680,7 +744,9 @@ const ACCEPTED: &[Accepted] = &[
         "topics[*].partitions[*].*",
         ("*", "*"),
         Reason::Absent,
-        "Kafka's brokers use this key, too, and then need CLUSTER_ACTION instead of DESCRIBE. Highwater's do not.",
+        "Kafka also answers a client that has CLUSTER_ACTION on the cluster but lacks DESCRIBE on the topic, because \
+        Kafka's brokers send this request to each other. Highwater's nodes do not replicate with this request, so \
+        Highwater returns `TOPIC_AUTHORIZATION_FAILED` to such a client.",
     ),
     stays(
         Some(ApiKey::AlterClientQuotas),
@@ -688,7 +754,8 @@ const ACCEPTED: &[Accepted] = &[
         "entries[*].*",
         ("*", "*"),
         Reason::Design,
-        "Kafka changes the quota of the last user that an entity names. Highwater rejects an entity with two.",
+        "If one quota entity names two users, Kafka changes the quota of the second user. Highwater returns \
+        `INVALID_REQUEST`.",
     ),
 ];
 

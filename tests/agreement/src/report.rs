@@ -149,39 +149,55 @@ pub fn page_path() -> PathBuf {
 const INTRODUCTION: &str = "\
 # Compatibility with Apache Kafka 4.4
 
-Kafka's clients and tools work with Highwater unchanged. This page lists what differs: first what you may notice, then each answer.
+Kafka's clients and tools work with Highwater unchanged. This page first lists the differences that you are most likely to notice. It then
+lists the differences in individual responses.
 
 ## Ten differences that users notice
 
-1. **`acks=all` waits for the disk.** Kafka answers from the page cache. For that, set `flush.mode=os` on a topic.
-2. **A partition needs a majority of its replicas**, not one that is in sync. Three replicas survive the loss of one, and two survive
-   none. `min.insync.replicas` can only ask for more, and an unclean election is a [step of recovery](../operate/recovery.md).
-3. **Topics get three replicas by default**, or one on each node of a smaller cluster. In Kafka they get one.
-4. **Streams groups and two-phase commit are missing.** Kafka Streams works with classic groups.
-   [Tiered storage](../operate/tiering.md) is built in, and takes no plug-ins.
-5. **There is no ZooKeeper, no KRaft and no separate controller.** A node cannot join a cluster of Kafka or read its data directory.
-   A [mirror](../operate/move-from-kafka.md) copies a running one.
-6. **Java plug-ins and Kerberos do not work.** A node [does not start](../operate/security.md#settings-written-for-kafka) with a class
-   for policies, quotas or logins that it would have to run.
-7. **There is no JMX.** Each node serves [metrics](metrics.md) for Prometheus, under the names of kafka_exporter where it has one.
-8. **Many of Kafka's settings are stored and have no effect.** [Configuration](configuration.md#kafkas-settings) lists the others.
-   Listeners, and the settings of TLS and logins, change only with a restart.
-9. **Topics have more settings**, such as `flush.mode` and `delete.protection`. Kafka rejects them, so
-   [exclude them](../operate/cluster.md#racks-and-mirrors) when you mirror there.
-10. **During an election, a partition has no leader**, where Kafka names the old one. Give sarama
-    [more retries](../build/transactions.md#differences-from-apache-kafka). The partition's leader epoch is the last one that the node
-    has heard of since it started, or 0.
+1. **`acks=all` waits for the disk.** Kafka acknowledges a write once it is in the page cache. Highwater acknowledges it once it is on disk.
+   To get Kafka's behavior for a topic, set `flush.mode=os` on the topic.
+2. **A partition needs a majority of its replicas.** Kafka can keep a partition available with a single in-sync replica. In Highwater, a
+   partition with three replicas survives the loss of one replica, and a partition with two replicas survives no loss.
+   `min.insync.replicas` can make a write wait for more replicas than a majority, but never for fewer. An unclean leader election is a
+   manual [recovery step](../operate/recovery.md).
+3. **Topics get three replicas by default.** Kafka's default is one replica. In a Highwater cluster with fewer than three nodes, a topic gets
+   one replica on each node.
+4. **Highwater has no streams groups and no two-phase commit.** Kafka Streams applications work if they use the classic group protocol.
+5. **Highwater has no ZooKeeper, no KRaft and no separate controller process.** A Highwater node cannot join a Kafka cluster or read a Kafka
+   data directory. To copy the data of a running Kafka cluster, use a [mirror](../operate/move-from-kafka.md).
+6. **Java plug-ins and Kerberos do not work.** If the configuration names a custom Java class for policies, quotas or authentication, the
+   node [does not start](../operate/security.md#settings-written-for-kafka). [Tiered storage](../operate/tiering.md) needs a plug-in in Kafka,
+   but is built into Highwater.
+7. **Highwater has no JMX.** Each node serves [metrics](metrics.md) for Prometheus. Metrics that kafka_exporter also provides have the same
+   names as in kafka_exporter.
+8. **Many of Kafka's settings have no effect.** Highwater accepts and stores them, but does not use them.
+   [Configuration](configuration.md#kafkas-settings) lists the settings that do have an effect. To change listeners, TLS settings or
+   authentication settings, you must restart the node.
+9. **Topics have additional settings**, such as `flush.mode` and `delete.protection`. Kafka rejects these settings, so
+   [exclude them](../operate/cluster.md#racks-and-mirrors) when you mirror topics from Highwater to Kafka.
+10. **During a leader election, metadata shows no leader for the partition.** Kafka keeps showing the old leader. If you use the Go client
+    sarama, [increase its metadata retries](../build/transactions.md#differences-from-apache-kafka). While there is no leader, a Highwater
+    node reports the last leader epoch that it has seen. If the node has seen no leader epoch since it started, it reports 0.
 
-## Differences of single answers
+## Differences in individual responses
 
-Highwater serves the versions of a request that Kafka 3.9 served, also those that Kafka 4.0 removed, except Produce 0 to 2 and Fetch 0 to 3,
-which carry the old message formats, and OffsetCommit 0 and OffsetFetch 0, which keep offsets in ZooKeeper.
+Highwater serves old request versions that Kafka 3.9 served and Kafka 4.0 removed. There are two exceptions:
 
-Burrow 1.2 cannot read the records of `__consumer_offsets`, just as with Kafka 4.4. Take the lag of groups from the [metrics](metrics.md).
+- Highwater does not serve Produce v0 to v2 or Fetch v0 to v3, which use the old message formats.
+- Highwater does not serve OffsetCommit v0 or OffsetFetch v0, which store offsets in ZooKeeper.
 
-In the names of fields, `*` stands for any text. `tests/agreement/src/accepted.rs` has the cases that show each difference, and both answers.
+The lag monitor Burrow 1.2 cannot read the records in `__consumer_offsets`, either from Highwater or from Kafka 4.4. To monitor consumer lag,
+use Highwater's [metrics](metrics.md).
 
-A transaction marker has the record header `highwater.ended`, which those of Kafka lack. Consumers ignore it.
+Highwater adds the record header `highwater.ended` to each transaction marker. Kafka's markers have no such header. Consumers ignore it.
+
+In the tables below, the first column names the request and the response fields that differ. It uses this notation:
+
+- `any` means that the difference is not limited to one type of request.
+- In a field name, `*` stands for any text, and `#2` marks the second entry with the same name in a list.
+- `(A instead of B)` means that Highwater returns the error code A where Kafka returns B. The code 0 means success.
+
+`tests/agreement/src/accepted.rs` names the test cases that show each difference.
 ";
 
 /// A reason that is missing here would be missing on the page.
@@ -190,17 +206,21 @@ const SECTIONS: [(Reason, &str); 5] = [
     (Reason::Absent, "Concepts that Highwater does not have"),
     (Reason::NotYet, "Not built yet"),
     (Reason::OldVersion, "Older versions"),
-    (Reason::Defect, "Defects of Kafka"),
+    (Reason::Defect, "Defects in Kafka"),
 ];
 
 const METHOD: &str = "\
 ## How the answers are compared
 
-`tests/agreement` generates this page; do not edit it. The test sends the same requests to Apache Kafka 4.4.0 (one node, default
-settings) and to Highwater. It compares the decoded responses field by field, and whether the connection stays open. A case is one
-request in one version. Any difference that is not listed above fails the test.
+The test in `tests/agreement` generates this page, so do not edit the page by hand. The test sends the same requests to Apache Kafka 4.4.0
+(one node, default settings) and to Highwater. It compares the decoded responses field by field, and checks whether each broker keeps the
+connection open. Any difference that is not listed above fails the test.
 
-Ids, times, texts and order are [compared loosely](../internals/other-software.md#answers-of-apache-kafka).
+Ids, timestamps, the wording of error messages and the order of lists vary between runs or brokers, so the test
+[does not compare them exactly](../internals/other-software.md#answers-of-apache-kafka).
 
-One node that is never restarted cannot show differences in ended epochs, moved leaders and replicas that fall behind.
+The test runs each broker as a single node and never restarts it. It therefore cannot find differences that involve earlier leader epochs,
+leader changes or lagging replicas.
+
+The table below counts the test cases. A case is one request in one version. An open case has a difference that this page does not list.
 ";

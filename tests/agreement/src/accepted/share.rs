@@ -13,11 +13,17 @@ const ALTER: Option<ApiKey> = Some(ApiKey::AlterShareGroupOffsets);
 const DELETE: Option<ApiKey> = Some(ApiKey::DeleteShareGroupOffsets);
 const ANY: (&str, &str) = ("*", "*");
 
-const EMPTY_ID: &str = "No group has an empty id, so Highwater rejects it at once.";
-const OVERLAP: &str = "Batches of acknowledgements that share an offset overlap. Both brokers reject them.";
-const NO_EPOCH: &str = "Both answer 0 until a leader has saved the queue. That is the epoch of Kafka's first leader, and of none in Highwater.";
-const DENIED: &str = "The error code says that a right is missing, and on what. There is no message beside it.";
-const RANGES: &str = "The same records are acquired. Highwater joins neighbouring ranges that Kafka lists one by one.";
+const EMPTY_ID: &str = "If the group id is empty, Kafka returns `SHARE_SESSION_NOT_FOUND` for ShareFetch and \
+    ShareAcknowledge, and Highwater returns `INVALID_REQUEST`. For DescribeShareGroupOffsets, Kafka returns an empty \
+    result, and Highwater returns an error.";
+const OVERLAP: &str = "Both brokers reject a request in which two acknowledgement batches contain the same \
+    offset. Kafka returns `INVALID_RECORD_STATE`, and Highwater returns `INVALID_REQUEST`.";
+const NO_EPOCH: &str = "Both brokers return leader epoch 0 until the partition's leader has saved the share \
+    group's state. In Kafka, 0 is the epoch of the partition's first leader. In Highwater, no leader has epoch 0.";
+const DENIED: &str = "If the client lacks a permission, both brokers return the same error code. Kafka adds \
+    an error message, and Highwater does not.";
+const RANGES: &str = "Both brokers acquire the same records for the consumer. Kafka may list adjacent offset \
+    ranges separately. Highwater merges them into one range.";
 
 const fn design(
     key: Option<ApiKey>,
@@ -41,21 +47,25 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "coordinators[*]",
         ANY,
         Reason::Absent,
-        "There is no share coordinator. The coordinator of a group stores its queues.",
+        "A client asks for a share coordinator (key type 2), and Kafka returns one. Highwater returns \
+        `INVALID_REQUEST`, because it has no share coordinators. In Highwater, the group coordinator stores the \
+        state of a share group.",
     ),
     design(
         HEARTBEAT,
         "first/new-topic",
         "assignment.topic_partitions",
         ("0 elements", "1 elements"),
-        "The first heartbeat gets its partitions. In Kafka a later one does, 5 s on.",
+        "Kafka assigns the partitions of a new topic in a later heartbeat, 5 s after the member joins. Highwater \
+        assigns them in the response to the first heartbeat.",
     ),
     design(
         HEARTBEAT,
         "epochs/previous",
         "assignment",
         ("null", "{*"),
-        "A member with its previous epoch has missed an answer, so it gets its assignment again.",
+        "A member sends a heartbeat with its previous member epoch, which means that it missed a response. Kafka \
+        returns no assignment. Highwater sends the member's assignment again.",
     ),
     design(DESCRIBE, "described/twice", "groups[*#2]", ("{*", "absent"), ONCE),
     design(
@@ -63,7 +73,8 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "absent/emptied-and-absent",
         "groups[*].assignment_epoch",
         ANY,
-        "After the last member has left, Highwater computes no assignment until one joins.",
+        "When the last member leaves a group, Kafka raises the assignment epoch to the group epoch. Highwater keeps \
+        the old assignment epoch, because it computes no assignment until a member joins.",
     ),
     design(FETCH, "rejected/group-without-name", "error_code", ("ShareSessionNotFound", "InvalidRequest"), EMPTY_ID),
     design(
@@ -84,21 +95,26 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "rights/*",
         "responses[*].topic_id",
         ("id:*", "00000000-*"),
-        "A client without the right to read a topic does not learn whether it exists.",
+        "If the client may not read a topic, Kafka still returns the topic's id. Highwater returns an id of all \
+        zeros, so that the client cannot tell whether the topic exists.",
     ),
     design(
         FETCH,
         "window/first-record-unfinished",
         "responses",
         ("0 elements", "1 elements"),
-        "Only unfinished records count for the limit of locks, so one stuck record does not stop a queue.",
+        "`share.partition.max.record.locks` limits the records that a share group has in flight in a partition. Kafka \
+        counts every record from the oldest unfinished record onwards, so one stuck record can stop delivery. \
+        Highwater counts only the unfinished records, and keeps delivering.",
     ),
     design(
         FETCH,
         "bad-records/offsets-and-counts-with-limit-2",
         "*",
         ANY,
-        "A last attempt is alone also with a limit of two, so a bad record takes no others with it.",
+        "With `share.delivery.count.limit=2`, Kafka delivers several records together on their last attempt. \
+        Highwater delivers each record separately on its last attempt, so that one bad record cannot make other \
+        records fail.",
     ),
     fails(FETCH, "*/unknown-topic"),
     fails(FETCH, "partitions/id-of-zeros"),
@@ -112,7 +128,9 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "partitions/not-subscribed",
         "responses[*",
         ANY,
-        "The first fetch creates a queue. In Kafka only a heartbeat does, and the fetch fails with UNKNOWN_SERVER_ERROR.",
+        "A member fetches from a topic that its share group does not subscribe to. Kafka returns \
+        `UNKNOWN_SERVER_ERROR`, because only a heartbeat initializes the group's state for a partition. Highwater \
+        initializes that state on the first fetch, and serves the request.",
     ),
     design(FETCH, "record-limit/across-batches", "*acquired_records[*", ANY, RANGES),
     design(FETCH, "record-limit/small-batch-size", "*acquired_records[*", ANY, RANGES),
@@ -122,36 +140,50 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "*acquired_records[*",
         ANY,
         Reason::Defect,
-        "With a batch size of 0, Kafka adds a range that ends before it begins.",
+        "If the request has a batch size of 0, Kafka returns an extra range of acquired records whose last offset is \
+        below its first offset. Highwater returns only valid ranges.",
     ),
     design(
         FETCH,
         "transactions/*-markers",
         "",
         ("2 elements", "0 elements"),
-        "The leader finishes the markers of transactions itself. Kafka hands them out, and the client reports them as gaps.",
+        "Kafka includes the offsets of transaction markers in the acquired records, and the client acknowledges them \
+        as gaps. Highwater skips the markers, so the client never acquires them.",
     ),
-    design(ACKNOWLEDGE, "*/letter-*", "__dlq_errors_message", ANY, "The reason of a dead letter has other words."),
+    design(
+        ACKNOWLEDGE,
+        "*/letter-*",
+        "__dlq_errors_message",
+        ANY,
+        "Both brokers put the reason for a failure into the header `__dlq.errors.message` of a dead letter. \
+        Highwater's wording differs from Kafka's.",
+    ),
     design(
         ACKNOWLEDGE,
         "*/letter-*",
         "__dlq_errors_*",
         ("absent", "*"),
-        "A dead letter also names the id of its topic, and says whether it is a copy. Sending it again needs both.",
+        "Highwater adds headers to a dead letter that Kafka does not write. `__dlq.errors.topic.id` holds the id of \
+        the original topic, and `__dlq.errors.copy` says whether the dead letter contains a copy of the record. \
+        Highwater needs both to [resend the record](../build/queues.md#resend-dead-letters).",
     ),
     design(
         ACKNOWLEDGE,
         "copies/letter-*",
         "own",
         ("absent", "*"),
-        "The copy in a dead letter keeps the record's own headers.",
+        "When a dead letter contains a copy of the failed record, Kafka drops the record's original headers. \
+        Highwater keeps them. (`own` is the name of such a header in the test.)",
     ),
     design(
         Some(ApiKey::IncrementalAlterConfigs),
         "letters/*",
         "responses[*].error_*",
         ANY,
-        "Highwater rejects a topic for dead letters whose name is illegal or lacks the prefix. Kafka accepts it, and writes no letters.",
+        "A client sets `errors.deadletterqueue.topic.name` to a name that is invalid or lacks the required prefix \
+        (`dlq.` by default). Kafka accepts the setting, and then writes no dead letters. Highwater returns \
+        `INVALID_CONFIG`.",
     ),
     design(OFFSETS, "*", "*.leader_epoch", ("epoch-1", "epoch-2"), NO_EPOCH),
     design(
@@ -159,15 +191,32 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "progress/*",
         "*.start_offset",
         ANY,
-        "The start offset is current. Kafka saves it only with the next acknowledgement.",
+        "Kafka returns the start offset that it last saved, which can be out of date until the next acknowledgement. \
+        Highwater returns the current start offset.",
     ),
-    stays(ALTER, "rejected/after-offset-100", "*.lag", ("-97", "0"), Reason::Defect, "A lag is never negative."),
-    design(ALTER, "rejected/*offset--2", "*", ANY, "A start offset below -1 has no meaning, and is rejected."),
+    stays(
+        ALTER,
+        "rejected/after-offset-100",
+        "*.lag",
+        ("-97", "0"),
+        Reason::Defect,
+        "If you set a share group's start offset beyond the end of the partition, Kafka then reports a negative lag. \
+        Highwater reports a lag of 0.",
+    ),
+    design(
+        ALTER,
+        "rejected/*offset--2",
+        "*",
+        ANY,
+        "Kafka accepts and stores a start offset below -1. Highwater rejects such an offset, because it has no \
+        meaning.",
+    ),
     design(
         DELETE,
         "deleted/*",
         "responses[*].topic_id",
         ("00000000-*", "id:*"),
-        "An existing topic is named with its id, also if the group has no offsets for it.",
+        "If a topic exists but the group has no offsets for it, Kafka returns a topic id of all zeros. Highwater \
+        returns the topic's actual id.",
     ),
 ];
