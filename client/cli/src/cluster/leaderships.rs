@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use highwater_client::Topic;
-use highwater_client::admin::{Admin, NodeMode, Nodes};
+use highwater_client::admin::{Admin, ConfigResource, NodeMode, NodeStatus, Nodes};
+use highwater_common::health::FREE_SPACE_FLOOR;
 use highwater_common::wording;
 
 use super::waiting::until;
@@ -18,7 +19,7 @@ const STALL_TIME: Duration = Duration::from_secs(60);
 pub(super) enum Awaited {
     /// One node, which may have yet to start.
     Node(i32),
-    /// All nodes that are up and active.
+    /// All nodes that are up and active, and whose disks are not full.
     ActiveNodes,
 }
 
@@ -44,7 +45,7 @@ pub(super) async fn wait(admin: &Admin, awaited: Awaited) -> Result<(), Failure>
             return Some(format!("waiting for node {id} to start"));
         }
         let missing = match admin.list_topics().await {
-            Ok(topics) => Missing::of(&topics, &awaited.ids(nodes)),
+            Ok(topics) => Missing::of(&topics, &awaited.ids(admin, nodes).await),
             Err(error) if error.is_retriable() => return Some(format!("waiting: {error}")),
             Err(error) => {
                 stalled = Some(Failure::from(error));
@@ -67,15 +68,26 @@ pub(super) async fn wait(admin: &Admin, awaited: Awaited) -> Result<(), Failure>
 }
 
 impl Awaited {
-    fn ids(self, nodes: &Nodes) -> BTreeSet<i32> {
-        match self {
-            Self::Node(id) => BTreeSet::from([id]),
-            Self::ActiveNodes => {
-                let active = nodes.nodes.iter().filter(|node| node.is_alive && node.mode == NodeMode::Active);
-                active.map(|node| node.id).collect()
+    async fn ids(self, admin: &Admin, nodes: &Nodes) -> BTreeSet<i32> {
+        if let Self::Node(id) = self {
+            return BTreeSet::from([id]);
+        }
+        let mut ids = BTreeSet::new();
+        for node in nodes.nodes.iter().filter(|node| node.is_alive && node.mode == NodeMode::Active) {
+            if !is_full(admin, node).await {
+                ids.insert(node.id);
             }
         }
+        ids
     }
+}
+
+/// Whether a node is known to be below its floor of free space. It then takes no leaderships.
+async fn is_full(admin: &Admin, node: &NodeStatus) -> bool {
+    let names = [FREE_SPACE_FLOOR.to_owned()];
+    let settings = admin.describe_configs(&ConfigResource::Broker(node.id), Some(&names), false).await;
+    let floor = settings.ok().and_then(|mut settings| settings.pop()?.value?.parse::<i64>().ok());
+    floor.zip(node.free_bytes).is_some_and(|(floor, free)| free < floor)
 }
 
 impl Missing {

@@ -27,7 +27,8 @@ use crate::remote::{BucketSummary, Remote};
 use crate::silence::{ANSWER_TIMEOUT, first_answer, silent_brokers};
 
 /// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
-const FREE_SPACE_FLOOR: &str = "log.free.space.floor.bytes";
+/// The setting below which a node rejects records.
+pub const FREE_SPACE_FLOOR: &str = "log.free.space.floor.bytes";
 /// The setting that lets clients without a login or right in. Apache Kafka does not have it.
 const ENFORCE: &str = "security.enforce";
 /// Time limit for the lists of brokers and partitions.
