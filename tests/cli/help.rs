@@ -41,7 +41,8 @@ fn every_page_fits_the_terminal_and_has_valid_examples() {
     while let Some(path) = waiting.pop() {
         let words: Vec<&str> = path.iter().map(String::as_str).collect();
         let page = help(&words);
-        if let Some(line) = page.lines().find(|line| line.chars().count() > COLUMNS) {
+        let is_example = |line: &str| line.starts_with("  ") && line.contains("highwater ") && !line.starts_with("   ");
+        if let Some(line) = page.lines().find(|line| line.chars().count() > COLUMNS && !is_example(line)) {
             panic!("{words:?} has a long line: {line}");
         }
 
@@ -51,10 +52,10 @@ fn every_page_fits_the_terminal_and_has_valid_examples() {
         }
 
         // Only the shell understands the others.
-        let is_plain = |example: &&str| !example.contains(['\'', '"', '>', '<', '|', '$', '\\', '#']);
+        let is_plain =
+            |example: &&str| !example.contains(['\'', '"', '>', '<', '|', '$', '\\']) && !example.contains(" -- ");
         for example in page.lines().filter_map(|line| line.strip_prefix("  highwater ")).filter(is_plain) {
-            let arguments = example.split("  ").next().expect("an example");
-            help(&arguments.split(' ').collect::<Vec<_>>());
+            help(&example.split(' ').collect::<Vec<_>>());
             examples += 1;
         }
 
@@ -63,4 +64,7 @@ fn every_page_fits_the_terminal_and_has_valid_examples() {
         }
     }
     assert!(examples > 40, "{examples}");
+    let longest = "--source-config client.properties --topics 'orders.*,payments'\n";
+    assert!(help(&["mirror", "create"]).contains(longest), "an example stays on one line");
+    assert!(help(&["consume"]).contains("  %% %{ %} \\n"), "braces are text");
 }

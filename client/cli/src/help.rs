@@ -67,7 +67,26 @@ pub fn with_help(mut program: Command) -> Command {
     }
 
     let template = template(&program);
-    with_connection_last(program).help_template(template)
+    laid_out(program).help_template(template)
+}
+
+fn laid_out(command: Command) -> Command {
+    with_whole_examples(with_connection_last(command)).mut_subcommands(laid_out)
+}
+
+/// An example that clap has wrapped cannot be copied into a shell. It does not wrap the text of a template.
+fn with_whole_examples(command: Command) -> Command {
+    let text = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let lines: Vec<&str> = text.lines().collect();
+    let Some(last_indented) = lines.iter().rposition(|line| line.starts_with("  ")) else { return command };
+    let (examples, prose) = lines.split_at(last_indented + 1);
+
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n{all-args}\n\n".to_owned();
+    template += &examples.join("\n");
+    if !prose.is_empty() {
+        template += "{after-help}";
+    }
+    command.help_template(template).after_help(prose.join(" ").trim().to_owned())
 }
 
 /// clap orders the headings by their first flag, and `mut_arg` moves a flag to the end.
@@ -77,7 +96,7 @@ fn with_connection_last(mut command: Command) -> Command {
     for id in ids {
         command = command.mut_arg(id, |flag| flag);
     }
-    command.mut_subcommands(with_connection_last)
+    command
 }
 
 fn add_examples(program: &mut Command, path: &str, text: String) {

@@ -29,9 +29,6 @@ pub enum AclVerb {
     /// describe, describe-configs, alter-configs, idempotent-write, cluster-action, all. Several are separated by commas.
     ///
     /// Resources are topic:NAME, group:NAME, transactional-id:NAME and cluster. NAME may end in `*`.
-    ///
-    /// Example: highwater acl allow billing consume topic:orders group:billing
-    #[command(verbatim_doc_comment)]
     Allow(change::ChangeArguments),
     /// Forbid a user to do something, whatever other ACLs allow.
     Deny(change::ChangeArguments),

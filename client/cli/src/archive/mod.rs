@@ -35,8 +35,10 @@ const LAST_COMMIT_TIMEOUT: Duration = Duration::from_secs(25);
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater archive orders --to lake/orders -e                  archive up to the present end, with values as bytes
-  highwater archive orders --to lake/orders --format json       propose columns, and follow the topic
+  # Archive up to the present end, with values as bytes
+  highwater archive orders --to lake/orders -e
+  # Propose columns, and follow the topic
+  highwater archive orders --to lake/orders --format json
   highwater archive orders --to s3://lake/orders --column id:long --column city:string=/address/city
   highwater archive orders --catalog https://catalog.example --table lake.orders --format schema
 

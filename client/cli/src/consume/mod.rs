@@ -30,13 +30,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater consume orders                          print all records, and wait for more
-  highwater consume orders -o -10 -e                print the last 10 records of each partition
-  highwater consume orders -o @-2h:-1h              print the records of one hour
-  highwater consume orders -e -f '%p %o %k %v\\n'    print partition, offset, key and value
-  highwater consume orders --decode                 print Avro, Protobuf and JSON Schema records as JSON
-  highwater consume orders --group billing          read as a member of a consumer group
-  highwater consume jobs --share workers -n 1       take one record from a queue";
+  # Print all records, and wait for more
+  highwater consume orders
+  # Print the last 10 records of each partition
+  highwater consume orders -o -10 -e
+  # Print the records of one hour
+  highwater consume orders -o @-2h:-1h
+  # Print partition, offset, key and value
+  highwater consume orders -e -f '%p %o %k %v\\n'
+  # Print Avro, Protobuf and JSON Schema records as JSON
+  highwater consume orders --decode
+  # Read as a member of a consumer group
+  highwater consume orders --group billing
+  # Take one record from a queue
+  highwater consume jobs --share workers -n 1";
 
 /// Arguments of `consume`.
 #[derive(clap::Args, Clone, Debug)]

@@ -15,9 +15,12 @@ const SHOWN: usize = 100;
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater dead-letter resend billing                 send all letters that were not sent yet
-  highwater dead-letter resend billing 0:17 0:20-30    send these
-  highwater dead-letter resend billing 0:3 --copy      produce the letter's copy if the log no longer has the record";
+  # Send all letters that were not sent yet
+  highwater dead-letter resend billing
+  # Send these
+  highwater dead-letter resend billing 0:17 0:20-30
+  # Produce the letter's copy if the log no longer has the record
+  highwater dead-letter resend billing 0:3 --copy";
 
 /// Arguments of `dead-letter resend`.
 #[derive(clap::Args, Clone, Debug)]

@@ -27,10 +27,12 @@ pub(crate) use read::InputFormat;
 /// Explains the language in `--help`.
 pub(crate) const HELP: &str = "\
 Formats:
-  %t %k %v         topic, key, value; %T %K %V are their lengths, -1 for null (%s %S are %v %V)
+  %t %k %v         topic, key, value (%s is the same as %v)
+  %T %K %V         their lengths, or -1 for null (%S is the same as %V)
   %h{…} %H         each header, in a format of %k %v %K %V; number of headers
   %p %o %e %d      partition, offset, leader epoch, timestamp in milliseconds
-  %i %a{…}         number of the record; %a{compression}, %a{timestamp-type}; only for consume
+  %i %a{…}         only for consume: number of the record; %a{compression},
+                   %a{timestamp-type}
   %d{strftime[…]}  the timestamp in UTC
   {hex} {base64} {json}             after %t, %k or %v
   {hex64} {big64} {little64} … {…8} after a number

@@ -56,17 +56,22 @@ const OWN_TOPIC: &str = "-";
 
 const EXAMPLES: &str = "\
 Examples:
-  printf 'one\\ntwo\\n' | highwater produce orders           send each line as a record
-  highwater produce orders people.csv -f '%k;%v\\n'         send lines of key and value
-  highwater produce orders orders.csv.gz --input csv       send each row as a JSON object
+  # Send each line as a record
+  printf 'one\\ntwo\\n' | highwater produce orders
+  # Send lines of key and value
+  highwater produce orders people.csv -f '%k;%v\\n'
+  # Send each row as a JSON object
+  highwater produce orders orders.csv.gz --input csv
+  # Show the columns and the first records
   highwater produce orders orders.csv --input csv --key-column id --dry-run
-                                                           show the columns and the first records
-  echo | highwater produce orders -k 42 -Z                 delete the key 42 from a compacted topic
-  echo 'call back' | highwater produce jobs --delay 10m    let share groups get a record in ten minutes
+  # Delete the key 42 from a compacted topic
+  echo | highwater produce orders -k 42 -Z
+  # Let share groups get a record in ten minutes
+  echo 'call back' | highwater produce jobs --delay 10m
+  # Encode each line of JSON with the latest schema
   highwater produce orders orders.jsonl --schema orders-value
-                                                           encode each line of JSON with the latest schema
-  highwater consume orders -e | highwater produce copy --input json --create
-                                                           copy a topic with its partitions and settings";
+  # Copy a topic with its partitions and settings
+  highwater consume orders -e | highwater produce copy --input json --create";
 
 /// Arguments of `produce`.
 #[derive(clap::Args, Clone, Debug)]

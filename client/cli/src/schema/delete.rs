@@ -14,8 +14,10 @@ const ALREADY_DELETED: [i32; 2] = [40404, 40406];
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater schema delete orders-value:3            soft-delete one version; its records stay readable
-  highwater schema delete orders-value --permanent  remove all versions; their records can no longer be decoded";
+  # Soft-delete one version; its records stay readable
+  highwater schema delete orders-value:3
+  # Remove all versions; their records can no longer be decoded
+  highwater schema delete orders-value --permanent";
 
 /// Arguments of `schema delete`.
 #[derive(clap::Args, Clone, Debug)]

@@ -14,13 +14,16 @@ use crate::output;
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater schema check order.avsc                           check that a file is valid; this needs no registry
-  highwater schema check order.avsc -t orders                 check it against the subject orders-value, too
-  highwater schema register order.avsc -t orders              register it there
+  # Check that a file is valid; this needs no registry
+  highwater schema check order.avsc
+  # Check it against the subject orders-value, too
+  highwater schema check order.avsc -t orders
+  # Register it there
+  highwater schema register order.avsc -t orders
+  # Register its imports first, each under its path
   highwater schema register shop/order.proto -t orders -I proto
-                                                              register its imports first, each under its path
-  highwater schema register orders-value order.avsc --reference shop.Address=address:2
-                                                              use a version that exists, and not a file";
+  # Use a version that exists, and not a file
+  highwater schema register orders-value order.avsc --reference shop.Address=address:2";
 
 /// Arguments of `schema register` and `schema check`.
 #[derive(clap::Args, Clone, Debug)]

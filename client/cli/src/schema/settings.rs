@@ -13,15 +13,21 @@ const MODES: [&str; 4] = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"
 
 const CONFIG_EXAMPLES: &str = "\
 Examples:
-  highwater schema config                                             show the config of the default context
-  highwater schema config orders-value --compatibility full           change the level of one subject
-  highwater schema config :.shop: --set compatibilityPolicy=lenient   change the config of a context
-  highwater schema config orders-value --reset                        let the subject follow its context again";
+  # Show the config of the default context
+  highwater schema config
+  # Change the level of one subject
+  highwater schema config orders-value --compatibility full
+  # Change the config of a context
+  highwater schema config :.shop: --set compatibilityPolicy=lenient
+  # Let the subject follow its context again
+  highwater schema config orders-value --reset";
 
 const MODE_EXAMPLES: &str = "\
 Examples:
-  highwater schema mode --set readonly              reject new versions and deletions
-  highwater schema mode orders-value --reset        let the subject follow its context again";
+  # Reject new versions and deletions
+  highwater schema mode --set readonly
+  # Let the subject follow its context again
+  highwater schema mode orders-value --reset";
 
 /// Arguments of `schema config`.
 #[derive(clap::Args, Clone, Debug)]

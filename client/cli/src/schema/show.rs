@@ -11,9 +11,12 @@ use crate::output;
 
 const GET_EXAMPLES: &str = "\
 Examples:
-  highwater schema get orders-value > order.avsc    save the latest version
-  highwater schema get orders-value:1 --json        print the first version with its id and references
-  highwater schema get --id 7                       print the schema that a record names";
+  # Save the latest version
+  highwater schema get orders-value > order.avsc
+  # Print the first version with its id and references
+  highwater schema get orders-value:1 --json
+  # Print the schema that a record names
+  highwater schema get --id 7";
 
 /// Arguments of `schema list`.
 #[derive(clap::Args, Clone, Debug)]

@@ -15,9 +15,10 @@ const MAX_FILE_BYTES: u64 = 512 << 20;
 const EXAMPLES: &str = "\
 Examples:
   highwater schema export --registry http://old.example:8081 > schemas.json
-  highwater schema import schemas.json --dry-run    show what the import would change
-  highwater schema import schemas.json --registry http://localhost:8080/contexts/.old
-                                                    import into a context, where no id is taken yet";
+  # Show what the import would change
+  highwater schema import schemas.json --dry-run
+  # Import into a context, where no id is taken yet
+  highwater schema import schemas.json --registry http://localhost:8080/contexts/.old";
 
 /// Arguments of `schema export`.
 #[derive(clap::Args, Clone, Debug)]

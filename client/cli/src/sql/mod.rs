@@ -30,9 +30,11 @@ const INTERRUPT: u8 = 2;
 
 const EXAMPLES: &str = "\
 Examples:
-  highwater sql orders                                                  open a prompt
+  # Open a prompt
+  highwater sql orders
   highwater sql orders -c 'select city, count(*) from orders group by city'
-  highwater sql orders --archive lake/orders -c 'from orders_latest'    read the table, and the records after it
+  # Read the table, and the records after it
+  highwater sql orders --archive lake/orders -c 'from orders_latest'
   highwater sql shop.events --from @-1h --json -c 'from \"shop.events\"'
   highwater sql orders --output csv < report.sql
   highwater sql orders customers -c 'from orders join customers using (customer_id)'
