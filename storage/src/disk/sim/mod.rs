@@ -206,6 +206,11 @@ impl SimDisk {
         Self::of(UnsyncedChanges::of(&self.0.lock()).keep_some(seed))
     }
 
+    /// The disk after a power cut that loses everything that was not synced.
+    pub fn only_synced(&self) -> Self {
+        Self::of(UnsyncedChanges::of(&self.0.lock()).keep_nothing())
+    }
+
     /// All possible disks after a power cut, if there are at most `most`. Otherwise one without any unsynced change,
     /// one with all of them, and random ones from the seed.
     pub fn power_cuts(&self, most: u64, seed: u64) -> PowerCuts {

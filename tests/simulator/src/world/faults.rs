@@ -6,6 +6,7 @@ use highwater_core::data;
 use highwater_node::{LeaderTransfer, Node, NodeError};
 use highwater_protocol::ids::{Offset, PartitionId};
 use highwater_storage::disk::Disk;
+use highwater_storage::disk::sim::SimDisk;
 
 use super::{COPIES, Event, ProcessEvent, RETENTION_US, SECOND, TICK_US, UPKEEP_US, World};
 use crate::host::{DATA, Effects};
@@ -281,6 +282,11 @@ impl World {
         } else {
             self.hosts[host].disk.after_kill()
         };
+        self.stop_host(host, disk, loses_power);
+    }
+
+    /// Stops a host, which keeps this disk.
+    pub(super) fn stop_host(&mut self, host: usize, disk: SimDisk, loses_power: bool) {
         self.hosts[host].stop(disk);
         self.lose_witness(host);
         let node_id = self.nodes[host];

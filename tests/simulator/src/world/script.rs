@@ -293,6 +293,16 @@ impl World {
         }
     }
 
+    /// Cuts the power of hosts as [`World::fail`] does, but no unsynced write happens to reach their disks.
+    pub fn lose_all_unsynced(&mut self, hosts: &[usize], ms: u64) {
+        for host in hosts {
+            self.forget_page_cache(*host);
+            let disk = self.hosts[*host].disk.only_synced();
+            self.stop_host(*host, disk, true);
+            self.at(ms * 1000, Event::Start(*host));
+        }
+    }
+
     /// Makes a host find damage in a partition's log.
     pub fn damage(&mut self, host: usize, (topic, partition): PartitionId) {
         let image = self.newest_image().unwrap_or_default();

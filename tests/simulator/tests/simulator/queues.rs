@@ -273,7 +273,7 @@ fn s15_records_after_a_power_loss_are_not_finished() {
         let large = |number: usize| Record::new(None, Some(&format!("{number:01000}")), 0);
         (0..40).try_for_each(|number| world.produce(x, std::iter::once(large(number))))?;
         accept(world, queue, 40)?;
-        world.fail(&[3, 4, 5], true, 100);
+        world.lose_all_unsynced(&[3, 4, 5], 100);
         world.live(20_000)?;
         let leader = world.led(x)?;
         let view = world.node(leader).partition(x.0, x.1).and_then(|partition| partition.committed());

@@ -59,7 +59,7 @@ fn fifty_clients_register_one_schema_and_get_one_id() {
 /// Each goes with version 1, and neither node has seen the other one.
 #[test]
 fn of_two_schemas_that_were_not_compared_with_each_other_one_wins() {
-    check(&[(Core::StaleSchemaEditStored, "2 win")], |world, _| {
+    check(&[(Core::StaleSchemaEditStored, "was checked against other versions")], |world, _| {
         world.control(plain(&world.image(), "a", "first"))?;
         let accepted = race(world, ["x", "y"].map(|word| plain(&world.image(), "a", word)).into())?;
         ensure(accepted == 1, &format!("{accepted} win"))
