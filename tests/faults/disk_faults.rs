@@ -316,7 +316,8 @@ fn wide_requests_stop_at_a_small_floor() {
 
         cluster.operate(&["topic", "trim", "wide", "--offset", "end", "--yes"]);
         cluster.wait_until_healthy(DEADLINE);
-        cluster.finish(&["the disk is nearly full"]);
+        // A follower whose disk fills first drops a replica while the other two continue. It gets a new one without a restart.
+        cluster.finish(&["the disk is nearly full", "make room, and the cluster replaces the replica"]);
     }
 }
 
