@@ -89,7 +89,7 @@ impl Evidence<'_> {
 
         let message = match complete_ms {
             Some(time_ms) => format!(
-                "The backup has all records that were acknowledged before {}, except those that were deleted, and where another warning names the topic",
+                "The backup has all records that were acknowledged before {}, unless retention or a trim had deleted them, or another warning names their topic",
                 time(time_ms)
             ),
             None => format!("No topic is known to have all its records up to {}", time(self.at_ms)),
