@@ -9,7 +9,7 @@ export function testTopics(node) {
   test("a topic is created, gets a record that appears live, is changed and is deleted by its name", () =>
     withPage(node, "topics", async (page) => {
       await see(row(page, "orders"), "600");
-      assert.match(await row(page, "orders").innerText(), /\bdelete\s+7 d\b/);
+      assert.match(await row(page, "orders").innerText(), /\bdelete\s+30 d\b/);
       await inspect(page, "topics");
       const dialog = await submit(page, "Create topic", { Name: "orders" });
       await see(dialog.getByRole("alert"), "already exists");

@@ -70,7 +70,7 @@ impl WorkerHandle {
 
 impl WorkerStatus {
     /// Returns whether the worker runs, has not waited 10 s for its group or a partition, and has no overdue call. A
-    /// call is overdue after `call_timeout`, or without one after 30 s.
+    /// call is overdue after `call_timeout`, or without one after 30 s. A status that was not updated for 10 s is unhealthy too.
     pub fn is_healthy(&self) -> bool {
         self.problem.is_none()
     }

@@ -69,7 +69,7 @@ fn a_bucket_that_cannot_be_used_is_one_problem_with_its_effects() {
         (bucket.problem, partition.failure) = (Some("403\x1b".to_owned()), Some("403".to_owned()));
         (partition.waiting_bytes, partition.waiting_for) = (3 << 30, Some(120 * MINUTE));
     });
-    let line = "node 2 cannot use the bucket s3://b (403\\u{1b}): 3.0 GiB of 1 partition (t 1) wait, with no upload for up to 2 h, so the disks will fill; backups have stopped there. Remove";
+    let line = "node 2 cannot use the bucket s3://b (403\\u{1b}): 3.0 GiB of 1 partition (t 1) wait, with no upload for up to 2 h, so the disks will fill; backups have stopped there. Fix";
     check(&denied, &[line], &[]);
     check(&changed(|bucket, _| bucket.url = None), &["remote.bucket is not set on node 2"], &[]);
     let other = changed(|bucket, _| bucket.url = Some("s3://c".to_owned()));
