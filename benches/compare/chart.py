@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draws the chart of the README from the figures of a comparison: benches/compare/chart.py RESULTS.json > CHART.svg
+"""Draws the chart of docs/reference/benchmarks.md from the figures of a comparison: benches/compare/chart.py RESULTS.json > CHART.svg
 
 Each panel has its own scale, which begins at zero. A bar is a median, and the line on it is the range of the rounds.
 """
