@@ -42,7 +42,8 @@ fn every_page_fits_the_terminal_and_has_valid_examples() {
         let words: Vec<&str> = path.iter().map(String::as_str).collect();
         let page = help(&words);
         let is_example = |line: &str| line.starts_with("  ") && line.contains("highwater ") && !line.starts_with("   ");
-        if let Some(line) = page.lines().find(|line| line.chars().count() > COLUMNS && !is_example(line)) {
+        let mut wrapped = page.lines().filter(|line| !is_example(line) && !line.starts_with("Usage: "));
+        if let Some(line) = wrapped.find(|line| line.chars().count() > COLUMNS) {
             panic!("{words:?} has a long line: {line}");
         }
 

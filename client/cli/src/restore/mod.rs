@@ -14,10 +14,14 @@ use crate::failure::Failure;
 use crate::output;
 
 const EXAMPLES: &str = "Examples:
-  highwater restore --topic orders                  undo the deletion of a topic
-  highwater restore -t orders --as before --at 2h   restore a topic as it was two hours ago
-  highwater restore CLUSTER_ID                      restore a whole cluster into this empty one
-  highwater backup list                             list the clusters and the deleted topics";
+  # Undo the deletion of a topic
+  highwater restore --topic orders
+  # Restore a topic as it was two hours ago
+  highwater restore -t orders --as before --at 2h
+  # Restore a whole cluster into this empty one
+  highwater restore CLUSTER_ID
+  # List the clusters and the deleted topics
+  highwater backup list";
 const OLDER: &str = "Older flags";
 /// A time may be this far ahead, because clocks differ.
 const CLOCK_SKEW_MS: i64 = 60_000;
