@@ -22,7 +22,8 @@ from confluent_kafka.admin import AdminClient, ConfigResource, OffsetSpec, Resou
 from launcher import free_port, node_in  # noqa: E402
 
 JARS = pathlib.Path(__file__).resolve().parents[3] / "target" / "interop" / "connect"
-DEADLINE = 60
+# A killed worker is a JVM that starts again, which takes more than a minute on a busy host.
+DEADLINE = 180
 INTERNAL = {"config": "connect-configs", "offset": "connect-offsets", "status": "connect-status"}
 CONNECTORS = {
     "source": {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector", "topic": "lines"},
