@@ -25,15 +25,33 @@ pub(super) fn read(disk: &Arc<dyn Disk>, root: &Path, is_used: bool) -> Result<J
 }
 
 /// Reads the journal files of a directory. While a node is writing them, retries until the result is consistent.
+///
+/// A busy node may reuse a file during every read. Only damage that all reads find is real.
 pub(super) fn read_files(disk: &Arc<dyn Disk>, dir: &Path, is_used: bool) -> Result<JournalReport, StorageError> {
     let mut journal = inspect::journal(disk, dir)?;
+    let mut earlier_damage = Vec::new();
     for _ in 1..READS {
         if !is_used || is_whole(&journal) {
             break;
         }
+        earlier_damage.push(damage_of(&journal));
         journal = inspect::journal(disk, dir)?;
     }
+
+    let is_repeated = |damage: String| earlier_damage.iter().all(|earlier| earlier.contains(&damage));
+    journal.failed.retain(|error| is_repeated(error.to_string()));
+    journal.replay.gaps.retain(|gap| is_repeated(location(&gap.path, gap.position)));
     Ok(journal)
+}
+
+/// Describes each unreadable file and each gap, to compare two reads.
+fn damage_of(journal: &JournalReport) -> Vec<String> {
+    let gaps = journal.replay.gaps.iter().map(|gap| location(&gap.path, gap.position));
+    journal.failed.iter().map(ToString::to_string).chain(gaps).collect()
+}
+
+fn location(path: &Path, position: u64) -> String {
+    format!("{}:{position}", path.display())
 }
 
 /// The directory with the journal's files.
