@@ -103,11 +103,22 @@ fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
     check_clients(workload);
 }
 
-/// Nodes of 0.3.0 and new ones lead and follow each other, catch up with each other, and share new topics.
 #[test]
 #[ignore = "needs the program of b154004a; only tests/long runs it"]
 fn a_cluster_of_release_0_3_0_is_upgraded() {
-    let previous = released::program("b154004a");
+    upgrade_and_roll_back("b154004a", finish_upgrade);
+}
+
+/// Its feature level is the newest, so there is nothing to finish.
+#[test]
+#[ignore = "needs the program of a4d44f9f; only tests/long runs it"]
+fn a_cluster_of_release_0_4_0_is_upgraded() {
+    upgrade_and_roll_back("a4d44f9f", |_| {});
+}
+
+/// Old and new nodes lead and follow each other, catch up with each other, and share new topics.
+fn upgrade_and_roll_back(commit: &str, finish: fn(&Cluster)) {
+    let previous = released::program(commit);
     let mut cluster = Cluster::start_program(SETUP, &previous);
     let workload = Workload::start(&cluster.bootstrap());
     workload.recorder().writes(LOAD, WITHIN);
@@ -134,7 +145,7 @@ fn a_cluster_of_release_0_3_0_is_upgraded() {
         }
         commit_a_transaction(&cluster).expect("commits");
     }
-    finish_upgrade(&cluster);
+    finish(&cluster);
     workload.recorder().writes(LOAD, WITHIN);
     check_clients(workload);
 }
