@@ -66,7 +66,7 @@ MS = ("ms", "ms", 1, False)
 FETCH_MB_S = [(f"{name} {MB_S[0]}", f"{name}: MB/s", 0, True) for name in FETCH_BYTES]
 FETCH_CPU = [(f"{name} {CPU[0]}", f"{name}: CPU-s/GB", 2, False) for name in FETCH_BYTES]
 
-# This compares Highwater with the ceiling. The cases with three replicas beside Kafka are in java_clients.py.
+# This compares Highwater with the ceiling. The case with three replicas beside Kafka is in java_clients.py.
 REPLICATED = Case(
     "three nodes, 48 partitions, 16 KiB", "defaults", replicated, [MB_S, CPU], nodes=3,
     has_rival=False, has_before=True, has_ceiling=True, keeps_servers=True, warm_up=1,

@@ -146,5 +146,4 @@ REPLICATED_TOOLS = Case(
     "three replicas, 100 partitions, highest rate", "defaults", replicated_tools, [PRODUCER_MB_S, PRODUCER_CPU],
     nodes=3, keeps_servers=True, kafka_warm_up=3,
 )  # fmt: skip
-REPLICATED_LATENCY = OPEN_MESSAGING._replace(name=f"three replicas, 100 partitions, {END_TO_END_RATE:,} records/s", nodes=3)
-CASES = [TOOLS, OPEN_MESSAGING, REPLICATED_TOOLS, REPLICATED_LATENCY]
+CASES = [TOOLS, OPEN_MESSAGING, REPLICATED_TOOLS]
