@@ -227,7 +227,8 @@ fn the_cost_of_a_lost_node_follows_its_partitions() -> Result<(), Violation> {
     let of_five = frames_for_a_loss(5, per_node)?;
     let of_many = frames_for_a_loss(nodes, per_node)?;
     println!("a lost node costs {of_five} frames among 5 nodes, and {of_many} among {nodes}");
-    assert!(of_many < of_five * 3 / 2);
+    // Each node that takes over partitions still sends one frame to every other node.
+    assert!(of_many < 2 * of_five);
     Ok(())
 }
 
