@@ -2,6 +2,7 @@
 //!
 //! strace makes a sync of the unmodified binary fail with EIO.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::AtomicU64;
@@ -299,16 +300,19 @@ fn wide_requests_stop_at_a_small_floor() {
         cluster.operate(&["topic", "create", "wide", "-p", &PARTITIONS.to_string(), "-c", "retention.ms=-1"]);
         cluster.wait_until_healthy(DEADLINE);
 
+        // The last node may keep some room, because it takes no records once the disks of its followers are full.
+        let http_addresses: Vec<SocketAddr> = (0..nodes).map(|node| cluster.http(node)).collect();
+        let is_full = |http: &&SocketAddr| get(**http, "/readyz").expect("answers").1.contains("below the floor");
+        let is_majority_full = || http_addresses.iter().filter(is_full).count() > nodes / 2;
         std::thread::scope(|scope| {
             for node in (0..nodes).chain(0..nodes) {
                 let address = cluster.kafka(node);
-                let http = cluster.http(node);
                 scope.spawn(move || {
                     let mut wire = Wire::connect(address).expect("connects");
                     let request = wide_request(PARTITIONS);
-                    wait::until("the disk reaches its floor", 3 * DEADLINE, || {
+                    wait::until("a majority of the disks reach their floor", 3 * DEADLINE, || {
                         wire.call(&request, 9).expect("answers");
-                        get(http, "/readyz").expect("answers").1.contains("below the floor")
+                        is_majority_full()
                     });
                 });
             }
