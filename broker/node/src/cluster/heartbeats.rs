@@ -31,6 +31,8 @@ struct PeerState {
     incarnation: u64,
     is_alive: bool,
     is_stopping: bool,
+    /// The node says that it is drained or leaving.
+    is_inactive: bool,
     room: DiskRoom,
     /// When the node last said that its disk is full.
     full_at: Option<Monotonic>,
@@ -155,6 +157,7 @@ impl Heartbeats {
 
         peer.incarnation = heartbeat.incarnation;
         peer.is_stopping = heartbeat.is_stopping;
+        peer.is_inactive = heartbeat.is_inactive;
         peer.follower_rate = heartbeat.follower_rate;
         peer.room = heartbeat.room();
         if peer.room != DiskRoom::Enough {
@@ -210,6 +213,11 @@ impl Heartbeats {
     /// Whether the node is alive and not about to stop.
     pub(crate) fn can_lead(&self, node_id: i32) -> bool {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::can_lead)
+    }
+
+    /// Whether the node's last heartbeat said that it is drained or leaving.
+    pub(crate) fn is_inactive(&self, node_id: i32) -> bool {
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_inactive)
     }
 
     /// Whether the node can lead and has been alive for so long that clients have connected to it again.

@@ -8,7 +8,6 @@ use highwater_protocol::ids::{Monotonic, PartitionId};
 use crate::base::outbox::Outbox;
 use crate::limits::{LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME};
 use crate::node::Node;
-use crate::node::periodic::takes_leaderships;
 
 /// The state of the current pass.
 pub(crate) struct LeaderBalance {
@@ -80,7 +79,7 @@ impl Node {
     /// Whether a node is stable and well, has caught up, and reaches the other replicas.
     fn is_ready_to_lead(&self, image: &Image, partition: &Partition, node_id: i32) -> bool {
         let heartbeats = &self.context.heartbeats;
-        takes_leaderships(image, node_id)
+        self.takes_leaderships(image, node_id)
             && heartbeats.is_stable(node_id)
             && !heartbeats.was_full_lately(node_id)
             && !self.is_set_aside(node_id)

@@ -1,6 +1,7 @@
 //! Input from other nodes: their frames and heartbeats, and what happens when they are lost.
 
 use bytes::Bytes;
+use highwater_core::controller::operations::Mode;
 use highwater_protocol::ids::PartitionId;
 use highwater_storage::entry::{Frame, parse_trusted};
 use raft::eraftpb::{Entry, Message, MessageType};
@@ -165,6 +166,7 @@ impl Node {
             follower_rate: self.fixed_follower_rate(),
             incarnation: self.context.heartbeats.incarnation,
             is_stopping: self.is_stopping(),
+            is_inactive: self.image().operations.mode(self.identity.node_id) != Mode::Active,
             has_stuck_disk: self.has_stuck_disk(self.identity.node_id),
             report: self.context.reports.of(self.identity.node_id).map(Box::new),
             memory: Some(Box::new(self.context.memory.report())),

@@ -200,6 +200,13 @@ impl Node {
         !self.context.reports.table().is_broken(one, other)
     }
 
+    /// Whether another node would keep a leadership. Its own word counts too, because either image may be out of date.
+    pub(super) fn takes_leaderships(&self, image: &Image, node_id: i32) -> bool {
+        image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
+            && image.operations.mode(node_id) == Mode::Active
+            && !self.context.heartbeats.is_inactive(node_id)
+    }
+
     fn fitness(&self, image: &Image, node_id: i32) -> Fitness {
         if image.operations.mode(node_id) != Mode::Active {
             Fitness::Inactive
@@ -216,7 +223,7 @@ impl Node {
     fn shed_leaderships(&self, image: &Image, outbox: &mut dyn Outbox) {
         let own = self.identity.node_id;
         let is_able = |node_id| {
-            takes_leaderships(image, node_id)
+            self.takes_leaderships(image, node_id)
                 && self.context.heartbeats.can_lead(node_id)
                 && self.fitness(image, node_id) < self.fitness(image, own)
                 && self.has_link(own, node_id)
@@ -264,11 +271,6 @@ impl Node {
             self.hosting.raft_replica(id).zip(image.partition(id.0, id.1))
         })
     }
-}
-
-pub(super) fn takes_leaderships(image: &Image, node_id: i32) -> bool {
-    image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
-        && image.operations.mode(node_id) == Mode::Active
 }
 
 /// The partitions with replicas to add or remove that have one on a node.

@@ -217,12 +217,15 @@ pub struct Heartbeat {
     /// How much memory the sender has left for the state of its replicas.
     #[prost(message, optional, boxed, tag = "17")]
     pub memory: Option<Box<MemoryReport>>,
-    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this and the next field.
+    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this and all below.
     #[prost(uint64, optional, tag = "40")]
     pub disk_share: Option<u64>,
     /// The bytes of entries that the sender has for the receiver, and that the receiver has not confirmed.
     #[prost(uint64, tag = "41")]
     pub pending_bytes: u64,
+    /// The sender is drained or leaving. A receiver whose copy of the controller's log lags may not know that yet.
+    #[prost(bool, tag = "42")]
+    pub is_inactive: bool,
 }
 
 /// What a heartbeat says about the time that responses take.

@@ -8,6 +8,7 @@ use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_simulator::ledger::Violation;
+use highwater_simulator::link::LinkTrouble;
 use highwater_simulator::world::World;
 use test_size::scaled;
 use uuid::Uuid;
@@ -74,6 +75,42 @@ fn a_drained_node_leads_nothing_even_after_a_restart() {
         expect(world, 10, "it leads again", |world| !leads_nothing(world))
     };
     check(story, 3, NO_MISTAKES);
+}
+
+/// A demoted node that had not learned of a drain and the drained node passed their leaderships back and forth.
+#[test]
+fn a_drained_node_gets_no_leadership_from_a_node_that_has_missed_the_drain() -> Result<(), Violation> {
+    const DRAINED: usize = 0;
+    const DEMOTED: usize = 1;
+    let mut world = World::calm(1, 4)?;
+    let place = world.first_place();
+    world.move_to(place, &[DRAINED, DEMOTED, 2]);
+    world.live(2000)?;
+    expect(&mut world, 30, "the replicas have moved", is_at_rest)?;
+
+    world.trouble_from(DEMOTED, LinkTrouble::Blocked);
+    expect(&mut world, 20, "the node is demoted", |world| world.node(DEMOTED).is_set_aside(node_id(DEMOTED)))?;
+    world.end_slowness();
+    world.live(4000)?;
+
+    world.trouble_to(DEMOTED, LinkTrouble::Blocked);
+    world.drain(DRAINED)?;
+    world.live(100)?;
+    // Without these two, the controller has no leader that could tell the demoted node.
+    world.fail(&[2, 3], false, 20_000);
+    world.end_slowness();
+    expect(&mut world, 10, "the demoted node leads", |world| world.serving(place) == Some(DEMOTED))?;
+
+    let term = world.term(DEMOTED, place);
+    world.live(5000)?;
+    let demoted = world.node(DEMOTED);
+    assert!(demoted.is_set_aside(node_id(DEMOTED)));
+    assert_eq!(demoted.image().operations.mode(node_id(DRAINED)), Mode::Active);
+    assert_eq!(world.term(DEMOTED, place), term);
+
+    world.live(20_000)?;
+    world.undrain(DRAINED)?;
+    world.end()
 }
 
 /// A follower copied records until its disk had no byte left. Then the controller's log failed, and the node could not learn that its
