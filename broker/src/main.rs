@@ -246,7 +246,7 @@ fn serve(arguments: &ServeArguments, trial: Option<u16>) -> Result<(), CommandEr
 
 fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Result<(), CommandError> {
     #[cfg(target_os = "linux")]
-    highwater_services::base::memory::set_purge(allocator::purge);
+    highwater_services::base::memory::set_allocator(allocator::set_free_pages);
 
     let count = trial.unwrap_or(1);
     let runtimes = (0..count).map(|_| NodeRuntime::new(count)).collect::<Result<Vec<_>, _>>()?;

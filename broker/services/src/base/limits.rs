@@ -35,13 +35,11 @@ pub(crate) const REQUEST_BYTES: usize = 256 << 20;
 pub(crate) const LEAST_POOL_PART: usize = 8;
 /// How often the memory limit is read again.
 pub(crate) const LIMIT_CHECK: Duration = Duration::from_secs(1);
-/// The least time between two calls that make the allocator return its free pages.
-pub(crate) const PURGE_INTERVAL: Duration = Duration::from_millis(100);
 /// How often a large job checks whether its memory is free, and for how long health reports one that did not fit.
 pub(crate) const RESERVATION_CHECK: Duration = Duration::from_millis(50);
 pub(crate) const REFUSAL_WARNING: Duration = Duration::from_secs(300);
-/// The inode and the directory entry of an open file. The kernel lists them as reclaimable, but keeps them while it is open.
-pub(crate) const OPEN_FILE_BYTES: usize = 1280;
+/// An inode and its directory entry. The kernel lists them as reclaimable, but keeps them while they are in use.
+pub(crate) const INODE_BYTES: usize = 1280;
 /// The other kernel memory of a socket without its buffers, where no cgroup reports it.
 pub(crate) const SOCKET_BYTES: usize = 3072;
 /// The buffers of sockets may grow by this part of the memory.

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 use self::kernel::Limit;
 pub use self::reservation::{NoMemory, Reservation, last_refusal, refuse, reserve, reserve_within};
-use super::limits::{LIMIT_CHECK, OPEN_FILE_BYTES, PURGE_INTERVAL, SOCKET_BYTES};
+use super::limits::{INODE_BYTES, LIMIT_CHECK, SOCKET_BYTES};
 use super::sockets;
 
 /// Below this limit, fixed buffers shrink no further.
@@ -24,7 +24,16 @@ const LEAST_BYTES: usize = 256 << 20;
 const REQUEST_VARIABLE: &str = "POD_MEMORY_REQUEST";
 
 static PROCESS: LazyLock<ProcessMemory> = LazyLock::new(ProcessMemory::new);
-static PURGE: OnceLock<fn()> = OnceLock::new();
+static SET_FREE_PAGES: OnceLock<fn(FreePages)> = OnceLock::new();
+
+/// What the allocator does with pages that are no longer in use.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FreePages {
+    /// It keeps them for ten seconds, or for as long as the node is idle. That is faster.
+    Keep,
+    /// The thread that frees them returns them to the kernel.
+    Return,
+}
 
 /// The last measurement.
 struct ProcessMemory {
@@ -39,7 +48,7 @@ struct ProcessMemory {
     requested_bytes: Option<usize>,
     /// With the time at which it was read.
     limit: Mutex<(Limit, Instant)>,
-    purged_at: Mutex<Instant>,
+    free_pages: Mutex<FreePages>,
 }
 
 impl ProcessMemory {
@@ -55,7 +64,7 @@ impl ProcessMemory {
             expected_bytes: 0.into(),
             requested_bytes: requested.filter(|bytes| *bytes > 0),
             limit: Mutex::new((limit, Instant::now())),
-            purged_at: Mutex::new(Instant::now()),
+            free_pages: Mutex::new(FreePages::Keep),
         }
     }
 
@@ -76,34 +85,35 @@ impl ProcessMemory {
 
     fn measure_heap(&self) -> usize {
         self.expected_bytes.store(0, Ordering::Relaxed);
-        let bytes = kernel::heap_bytes();
-        self.heap_bytes.store(bytes, Ordering::Relaxed);
-        bytes
+        self.read_heap();
+        // Any thread may find this out, because the one that measures may not get the processor in time.
+        if current().is_above_half() && self.set_free_pages(FreePages::Return) {
+            self.read_heap();
+        }
+        self.heap_bytes.load(Ordering::Relaxed)
     }
 
-    /// Has the allocator return its free pages. It would keep them for ten seconds, or for as long as the node is idle.
-    fn purge(&self) {
-        let Some(mut purged_at) = self.purged_at.try_lock() else { return };
-        if let Some(purge) = PURGE.get()
-            && purged_at.elapsed() >= PURGE_INTERVAL
-        {
-            purge();
-            *purged_at = Instant::now();
-        }
+    fn read_heap(&self) {
+        self.heap_bytes.store(kernel::heap_bytes(), Ordering::Relaxed);
+    }
+
+    /// Returns whether that is a change. Other threads wait for it, so that they allocate nothing meanwhile.
+    fn set_free_pages(&self, wanted: FreePages) -> bool {
+        let mut free_pages = self.free_pages.lock();
+        let Some(set) = SET_FREE_PAGES.get().filter(|_| *free_pages != wanted) else { return false };
+        set(wanted);
+        *free_pages = wanted;
+        true
     }
 }
 
-/// Sets the function that makes the program's allocator return its free pages to the kernel.
-pub fn set_purge(purge: fn()) {
-    PURGE.get_or_init(|| purge);
+/// Sets the function that tells the program's allocator what to do with its free pages.
+pub fn set_allocator(set_free_pages: fn(FreePages)) {
+    SET_FREE_PAGES.get_or_init(|| set_free_pages);
 }
 
 /// Measures the process, whose logs have this many open files.
 pub fn measure(open_files: usize) {
-    if current().is_above_half() {
-        PROCESS.purge();
-    }
-
     let limit = PROCESS.limit();
     let charged = limit.charged();
     let heap_bytes = PROCESS.measure_heap();
@@ -112,12 +122,17 @@ pub fn measure(open_files: usize) {
     let sockets = sockets::totals();
     let estimate = sockets.queued_bytes + sockets.count * SOCKET_BYTES;
     let kernel_bytes = charged.and_then(|charged| charged.kernel_bytes).unwrap_or(estimate);
-    let inode_bytes = (open_files + sockets.count) * OPEN_FILE_BYTES;
+    // An open file also keeps its folder in memory, and most have one of their own.
+    let inode_bytes = (2 * open_files + sockets.count) * INODE_BYTES;
 
     PROCESS.limit_bytes.store(limit.bytes, Ordering::Relaxed);
     PROCESS.is_in_container.store(limit.is_of_cgroup(), Ordering::Relaxed);
     PROCESS.foreign_bytes.store(foreign_bytes, Ordering::Relaxed);
     PROCESS.kernel_bytes.store(kernel_bytes + inode_bytes, Ordering::Relaxed);
+
+    if !current().is_above_half() {
+        PROCESS.set_free_pages(FreePages::Keep);
+    }
 }
 
 /// Notes that the caller is about to use more memory. A burst of such calls measures the heap before [`measure`] would.

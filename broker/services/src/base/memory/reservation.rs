@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::{PROCESS, current, of_container};
+use super::{FreePages, PROCESS, current, of_container};
 use crate::base::limits::{REFUSAL_WARNING, RESERVATION_CHECK};
 
 static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
@@ -95,7 +95,7 @@ pub(super) fn total_bytes() -> usize {
 
 fn try_reserve(bytes: usize) -> Option<Reservation> {
     if bytes > current().free_for_buffers().saturating_sub(total_bytes()) {
-        PROCESS.purge();
+        PROCESS.set_free_pages(FreePages::Return);
     }
     // The last job may just have filled or freed its memory.
     PROCESS.measure_heap();
