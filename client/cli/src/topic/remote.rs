@@ -62,8 +62,8 @@ pub(super) async fn say_what_remains(admin: &Admin, restore_flags: &str) {
         && storage.bucket.is_some_and(|bucket| bucket.url.is_some())
     {
         eprintln!(
-            "what the bucket has of these records can be restored for remote.delete.delay.ms (a day by default): `highwater restore \
-             {restore_flags}`. It may stay there longer: see `highwater backup delete`"
+            "records that were backed up can be restored within remote.delete.delay.ms (a day by default): `highwater restore \
+             {restore_flags}`. They may stay in the bucket for longer: see `highwater backup delete`"
         );
     }
 }
