@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.4.0. This file is checked with actionlint, and has never run.
+# Publishes a release for a tag such as v0.5.0. This file is checked with actionlint, and has never run.
 # The image is pushed if the repository has the variable IMAGE, and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
 name: release
 

@@ -2,8 +2,8 @@ apiVersion: v2
 name: highwater
 description: A distributed commit log that speaks the Kafka protocol
 type: application
-version: 0.4.0
-appVersion: 0.4.0
+version: 0.5.0
+appVersion: 0.5.0
 kubeVersion: ">=1.25.0-0"
 keywords: [kafka, streaming, queue]
 annotations:
