@@ -87,7 +87,7 @@ impl ProcessMemory {
         self.expected_bytes.store(0, Ordering::Relaxed);
         self.read_heap();
         // Any thread may find this out, because the one that measures may not get the processor in time.
-        if current().is_above_half() && self.set_free_pages(FreePages::Return) {
+        if current().is_short() && self.set_free_pages(FreePages::Return) {
             self.read_heap();
         }
         self.heap_bytes.load(Ordering::Relaxed)
@@ -114,6 +114,10 @@ pub fn set_allocator(set_free_pages: fn(FreePages)) {
 
 /// Measures the process, whose logs have this many open files.
 pub fn measure(open_files: usize) {
+    if current().is_above_half() {
+        PROCESS.set_free_pages(FreePages::Return);
+    }
+
     let limit = PROCESS.limit();
     let charged = limit.charged();
     let heap_bytes = PROCESS.measure_heap();
@@ -130,7 +134,8 @@ pub fn measure(open_files: usize) {
     PROCESS.foreign_bytes.store(foreign_bytes, Ordering::Relaxed);
     PROCESS.kernel_bytes.store(kernel_bytes + inode_bytes, Ordering::Relaxed);
 
-    if !current().is_above_half() {
+    // Pages that are returned at once cost a page fault each time that they are used again.
+    if !current().is_short() {
         PROCESS.set_free_pages(FreePages::Keep);
     }
 }
