@@ -6,7 +6,7 @@ use axum::Extension;
 use axum::body::{Body, HttpBody};
 use axum::extract::{Request, State};
 use axum::http::HeaderValue;
-use axum::http::header::CONNECTION;
+use axum::http::header::{CONNECTION, USER_AGENT};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -46,7 +46,7 @@ pub(super) async fn admit_caller(
         }
         let limits = shell.connection_limits(address.ip());
         let mut claimed = port.budget.claim(PortKind::Http, address.ip(), limits);
-        if is_on_node_host && limits.allows_address() && is_from_console(&request) {
+        if is_on_node_host && limits.allows_address() && (is_from_console(&request) || is_from_command(&request)) {
             claimed = claimed.or_else(|reason| port.budget.claim_for_operator().ok_or(reason));
         }
         match claimed {
@@ -76,6 +76,11 @@ fn is_from_console(request: &Request) -> bool {
     is_from_own_page
         || path == "/"
         || ["/console", "/v1/session", "/v1/sso"].iter().any(|start| path.starts_with(start))
+}
+
+/// Whether a request comes from the command line, which uses this port for the schema registry.
+fn is_from_command(request: &Request) -> bool {
+    request.headers().get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"highwater/"))
 }
 
 /// Runs a health check or a request for metrics. These need no claim and have memory of their own, so callers cannot keep them out.
