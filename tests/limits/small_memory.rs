@@ -215,10 +215,27 @@ fn connections_are_rejected_only_when_memory_is_short() {
 fn health_warns_if_others_fill_the_container() {
     let node = start();
     let stat = format!("/proc/{}/root/sys/fs/cgroup/memory.stat", node.process.pid());
-    for file in [stat.replace("memory.stat", "memory/memory.stat"), stat] {
-        std::fs::write(file, format!("anon {}\n", LIMIT_BYTES / 16 * 13)).expect("writes");
+    // The second amount leaves the node less than it uses.
+    for others_bytes in [LIMIT_BYTES / 16 * 13, LIMIT_BYTES] {
+        for file in [&stat.replace("memory.stat", "memory/memory.stat"), &stat] {
+            std::fs::write(file, format!("anon {others_bytes}\n")).expect("writes");
+        }
+        wait::until("the node has measured that", WITHIN, || used_bytes(&node) >= others_bytes - TOO_FEW_BYTES);
+        let health = health(&node);
+        assert!(health.contains("other processes or files in memory use"), "{health}");
     }
-    wait::until("health warns", WITHIN, || health(&node).contains("other processes or files in memory use"));
+}
+
+/// Closing slow clients frees their memory, so health saw no shortage while they were closed.
+#[test]
+fn health_warns_after_a_connection_was_closed_for_memory() {
+    let node = TestNode::start(&[("queued.max.request.bytes", "1048576")]);
+    let request = produce_frame(900_000);
+    let mut slow_clients: Vec<Wire> = (0..3).map(|_| node.connect()).collect();
+    for wire in &mut slow_clients {
+        wire.send_bytes(&request[..100_000]).expect("sends");
+    }
+    wait::until("health warns", WITHIN, || health(&node).contains("has recently closed connections to free memory"));
 }
 
 /// Applications on the same host had taken all connections, and no command could say so or raise the limit.
@@ -241,6 +258,7 @@ fn the_command_line_and_the_console_work_at_the_limit_of_connections() {
     );
     let (status, body) = http::get(node.process.http(), "/console/api/health").expect("answers");
     assert!(status == 200 && body.contains("has 8 connections"), "{status} {body}");
+    node.ok(&["schema", "list"], "");
     node.ok(&["cluster", "config", "--set", "max.connections=100"], "");
     wait::until("applications can connect", WITHIN, || served(&node).is_some());
 }

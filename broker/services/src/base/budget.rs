@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use super::descriptors::Descriptors;
 use super::limits::{
     HEAVY_BYTES, HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, MEMORY_PER_CONNECTION, MEMORY_PER_HTTP_BODY,
-    OPERATOR_CONNECTIONS, PUSH_REQUESTS, REQUEST_BYTES, RESPONSE_BYTES, ROOM_CHECK, WIDE_READERS,
+    OPERATOR_CONNECTIONS, PUSH_REQUESTS, REFUSAL_WARNING, REQUEST_BYTES, RESPONSE_BYTES, ROOM_CHECK, WIDE_READERS,
 };
 use super::memory::{self, available_bytes, scaled};
 use super::sharing::{Hold, Pool, Pools, Sizing};
@@ -44,6 +44,8 @@ pub struct Budget {
     socket_closed: Notify,
     /// The addresses from which the other nodes have connected.
     node_hosts: Mutex<BTreeMap<i32, IpAddr>>,
+    /// When a connection was last closed for lack of memory.
+    closed_for_memory_at: Mutex<Option<Instant>>,
 }
 
 /// The kind of port that a connection belongs to.
@@ -144,6 +146,7 @@ impl Budget {
             usage: Mutex::default(),
             socket_closed: Notify::new(),
             node_hosts: Mutex::default(),
+            closed_for_memory_at: Mutex::new(None),
         })
     }
 
@@ -202,6 +205,16 @@ impl Budget {
     /// Whether a new connection of a client waits for room. Connections that are never idle then have to close after an answer.
     pub fn is_crowded(&self) -> bool {
         self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * ROOM_CHECK)
+    }
+
+    /// Notes that a connection was closed for lack of memory. That frees memory, so the next measurement may show no shortage.
+    pub fn note_close_for_memory(&self) {
+        *self.closed_for_memory_at.lock() = Some(Instant::now());
+    }
+
+    /// Whether that has happened so recently that health reports it.
+    pub fn has_closed_for_memory(&self) -> bool {
+        self.closed_for_memory_at.lock().is_some_and(|at| at.elapsed() < REFUSAL_WARNING)
     }
 
     /// Counts a connection of a Kafka client, or a request of an HTTP caller.

@@ -8,7 +8,7 @@ use highwater_services::shell::Shell;
 /// Returns them without the name of the node.
 pub(super) fn current(shell: &Shell) -> Vec<String> {
     let mut warnings = Vec::new();
-    warnings.extend(short_memory().or_else(exceeded_request));
+    warnings.extend(short_memory().or_else(|| closed_connections(shell)).or_else(exceeded_request));
     warnings.extend(refused_job());
     warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(shell, kind)));
 
@@ -38,6 +38,11 @@ fn is_near(used: usize, limit: usize) -> bool {
 fn short_memory() -> Option<String> {
     let own = memory::current();
     let container = memory::of_container();
+    let do_others_use_more = container.used_bytes > 2 * own.used_bytes;
+    if do_others_use_more && container.is_full() {
+        return shared_container(own, container);
+    }
+
     let consequence = if own.is_full() {
         "it rejects new connections and partitions, except for a few"
     } else if own.free_for_state() == 0 {
@@ -70,6 +75,14 @@ fn shared_container(own: MemoryUse, container: MemoryUse) -> Option<String> {
             container.used_bytes.saturating_sub(own.used_bytes) >> 20,
             container.limit_bytes >> 20
         )
+    })
+}
+
+fn closed_connections(shell: &Shell) -> Option<String> {
+    shell.budget.has_closed_for_memory().then(|| {
+        "has recently closed connections to free memory for requests and responses: give it more memory, or look for slow clients \
+         in its log. If queued.max.request.bytes is set, raise it"
+            .to_owned()
     })
 }
 

@@ -191,6 +191,10 @@ pub(crate) async fn serve(
 
 /// Logs why a connection was closed. Only an unusual reason is counted, and gets a warning.
 fn report_close(shell: &Shell, client: SocketAddr, ended: CloseReason) {
+    if matches!(ended, CloseReason::NoMemory | CloseReason::HoldsMemory) {
+        shell.budget.note_close_for_memory();
+    }
+
     match ended {
         CloseReason::ByClient | CloseReason::Stopping => tracing::debug!(%client, reason = %ended, "connection closed"),
         CloseReason::Io(error) if error.kind() == io::ErrorKind::ConnectionReset => {
