@@ -313,7 +313,11 @@ fn a_request_that_would_not_fit_once_it_is_decoded_is_reported() {
 
 /// Returns the bytes that wait in the kernel's buffers of a node's Kafka connections.
 fn queued_bytes(node: &TestNode) -> u64 {
-    let own_port = format!(":{:04X}", node.process.kafka().port());
+    queued_bytes_at(node.process.kafka().port())
+}
+
+fn queued_bytes_at(port: u16) -> u64 {
+    let own_port = format!(":{port:04X}");
     let mut total = 0;
     for line in std::fs::read_to_string("/proc/net/tcp").expect("reads").lines().skip(1) {
         let fields: Vec<&str> = line.split_whitespace().collect();
@@ -446,6 +450,27 @@ fn slow_senders_keep_nobody_waiting_while_half_of_the_memory_is_free() {
     }
     let waited = node.process.first_metric::<f64>("highwater_shared_wait_seconds_total{resource=\"request_bytes\"} ");
     assert_eq!(waited, Some(0.0));
+}
+
+/// The same over HTTP, where they got the status 429.
+#[test]
+#[ignore = "needs root"]
+fn slow_uploads_keep_nobody_waiting_while_half_of_the_memory_is_free() {
+    let node = start();
+    let address = node.process.http();
+    let headers = "Host: localhost\r\nContent-Type: application/json\r\nContent-Length: 9000000";
+    let head = format!("POST /v1/topics/t/records HTTP/1.1\r\n{headers}\r\n\r\n");
+    let mut callers: Vec<TcpStream> = (0..50).map(|_| TcpStream::connect(address).expect("connects")).collect();
+    for caller in &mut callers {
+        caller.write_all(head.as_bytes()).expect("sends");
+        caller.write_all(&vec![b'v'; 100_000]).expect("sends");
+    }
+
+    let of_pool = |name: &str| node.process.first_metric::<usize>(&format!("{name}{{resource=\"http_bytes\"}} "));
+    wait::until("the node has read all that was sent", WITHIN, || queued_bytes_at(address.port()) == 0);
+    wait::until("the node counts it", WITHIN, || of_pool("highwater_shared_used") >= Some(callers.len() * 100_000));
+    assert!(of_pool("highwater_shared_used") < Some(9_000_000));
+    assert_eq!(of_pool("highwater_shared_waiting"), Some(0));
 }
 
 /// 250 producers that had each sent one large batch got the node killed.

@@ -211,7 +211,8 @@ impl Arrival {
             self.large_progress = Mark { waited: self.waited, bytes: self.bytes };
         }
         // Large bodies that each held a part of their memory would wait for each other.
-        let rest = if self.bytes > READ_BYTES { self.announced_rest() } else { 0 };
+        let takes_all = self.bytes > READ_BYTES && self.port.budget.memory.counts_announced_lengths();
+        let rest = if takes_all { self.announced_rest() } else { 0 };
         self.reserve(self.bytes.saturating_add(rest)).await?;
         Ok(Some(piece))
     }
