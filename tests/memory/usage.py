@@ -107,21 +107,23 @@ def read_stat(node: Node) -> dict[str, int]:
 
 def socket_bytes_by_host(nodes: list[Node], owners: dict[int, Node | None]) -> Counter[str]:
     """A connection to a peer need not start at the node's own address. `owners` remembers the nodes of those by their inode."""
+    sockets = list(charged_sockets())
+    new_inodes = {socket.inode for socket in sockets if socket.remote_port == PEER_PORT} - owners.keys()
+    if new_inodes:
+        # One search for all of them, because hundreds of searches would leave seconds without a sample.
+        found = {inode: node for node in nodes for inode in socket_inodes(node)}
+        owners.update({inode: found.get(inode) for inode in new_inodes})
+
     totals: Counter[str] = Counter()
-    for socket in charged_sockets():
-        host = socket.local_host
-        if socket.remote_port == PEER_PORT:
-            if socket.inode not in owners:
-                owners[socket.inode] = next((node for node in nodes if has_socket(node, socket.inode)), None)
-            if owner := owners[socket.inode]:
-                host = owner.host
-        totals[host] += socket.memory_bytes
+    for socket in sockets:
+        owner = owners[socket.inode] if socket.remote_port == PEER_PORT else None
+        totals[owner.host if owner else socket.local_host] += socket.memory_bytes
     return totals
 
 
-def has_socket(node: Node, inode: int) -> bool:
+def socket_inodes(node: Node) -> Iterator[int]:
     for descriptor in Path(f"/proc/{node.pid}/fd").glob("*"):
         with contextlib.suppress(OSError):
-            if os.readlink(descriptor) == f"socket:[{inode}]":
-                return True
-    return False
+            target = os.readlink(descriptor)
+            if target.startswith("socket:["):
+                yield int(target.removeprefix("socket:[").removesuffix("]"))
