@@ -307,7 +307,8 @@ impl NodeThreads {
             if memory::planned().is_short() {
                 self.fetch_sessions.fit_to_memory();
             }
-            sockets::fit_to_memory(measured, memory::available_bytes());
+            // Memory that is promised to large requests is not free for socket buffers.
+            sockets::fit_to_memory(memory::with_reservations(), memory::available_bytes());
             self.budget.pools.fit_to_memory();
 
             let time_to_fill = Duration::from_millis((memory::free_for_buffers() / FASTEST_BYTES_PER_MS) as u64);
