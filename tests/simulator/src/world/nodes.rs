@@ -127,6 +127,11 @@ impl World {
             .all(|node_id| image.brokers.contains_key(node_id) && image.operations.mode(*node_id) == Mode::Active)
     }
 
+    /// Whether the cluster has removed the node of a host.
+    pub(super) fn is_removed(&self, host: usize) -> bool {
+        self.image().operations.mode(self.nodes[host]) == Mode::Removed
+    }
+
     /// Ends the process of a node that knows that it was removed.
     pub(super) fn stop_if_removed(&mut self, host: usize) {
         if self.hosts[host].node().is_some_and(|node| node.is_removed()) {

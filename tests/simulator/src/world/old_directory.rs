@@ -158,6 +158,11 @@ impl World {
                 self.rejoin(host)
             }
             (Some(Stage::Returning), Some(refusal)) if refusal.contains("was replaced") => self.rejoin(host),
+            // It was removed while it started, and never got that news. The operator switches it off.
+            (_, Some(refusal)) if refusal.contains("was removed") && self.is_removed(host) => {
+                self.fall(host, false);
+                Ok(())
+            }
             (_, Some(refusal)) => Err(Violation(format!("host {host} does not start: {refusal}"))),
             (Some(Stage::Returning), None) if is_ready => {
                 self.old_directory = None;
