@@ -143,6 +143,8 @@ impl Connection {
         self.actions.run(&self.shell.notifiers);
         let reserved = memory::reserve_within(bytes, LARGE_REQUEST_WAIT).await;
         self.reservation = Some((reserved.map_err(RequestError::NoMemory)?, bytes));
+        // Until the next measurement, the pools would still offer the same memory to others.
+        self.shell.budget.pools.fit_to_memory();
         self.progress = Some(RequestProgress { since: Instant::now(), bytes: self.read.len() });
         Ok(())
     }

@@ -37,6 +37,11 @@ pub struct NoMemory {
 }
 
 impl Reservation {
+    #[cfg(test)]
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Adds memory that a pool has granted.
     pub(crate) fn add(&mut self, bytes: usize) {
         self.bytes += bytes;

@@ -6,6 +6,7 @@ use tokio::sync::oneshot;
 
 use super::party::Party;
 use crate::base::limits::READ_BYTES;
+use crate::base::memory::Reservation;
 
 /// How long callers keep what they take of a pool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,6 +32,8 @@ pub(super) struct Ledger {
     pub(super) capacity: usize,
     pub(super) used: usize,
     hold: Hold,
+    /// Whether its grants are memory that their holders are about to fill.
+    reserves_memory: bool,
     accounts: BTreeMap<Party, Account>,
     lines: BTreeMap<Party, VecDeque<Waiter>>,
     /// Counts events, for turns and tickets.
@@ -47,12 +50,12 @@ struct Account {
 struct Waiter {
     ticket: u64,
     demand: Demand,
-    granted: oneshot::Sender<()>,
+    granted: oneshot::Sender<Reservation>,
 }
 
 impl Ledger {
-    pub(super) fn new(capacity: usize, hold: Hold) -> Self {
-        Self { capacity, used: 0, hold, accounts: BTreeMap::new(), lines: BTreeMap::new(), clock: 0 }
+    pub(super) fn new(capacity: usize, hold: Hold, reserves_memory: bool) -> Self {
+        Self { capacity, used: 0, hold, reserves_memory, accounts: BTreeMap::new(), lines: BTreeMap::new(), clock: 0 }
     }
 
     /// Returns the most that one permit has to wait for. A larger job still has to run.
@@ -90,7 +93,7 @@ impl Ledger {
     }
 
     /// Puts a demand into its party's line, and returns its ticket.
-    pub(super) fn enqueue(&mut self, demand: Demand, granted: oneshot::Sender<()>) -> u64 {
+    pub(super) fn enqueue(&mut self, demand: Demand, granted: oneshot::Sender<Reservation>) -> u64 {
         self.update(demand.party, |account, _| account.waiters += 1);
         let waiter = Waiter { ticket: self.clock, demand, granted };
         let line = self.lines.entry(demand.party).or_default();
@@ -117,8 +120,14 @@ impl Ledger {
         while let Some(demand) = self.next_demand().filter(|demand| self.fits(*demand)) {
             debug_assert!(self.is_in_order(demand.party), "the requests of a party are out of order (sharing rule 1)");
             self.grant(demand);
+
+            // On a busy node the caller wakes late, and each measurement until then would offer the same memory again.
+            let mut reservation = Reservation::default();
+            if self.reserves_memory {
+                reservation.add(demand.more);
+            }
             // If the caller has left, its `cancel` returns the amount.
-            let _ = self.dequeue(demand.party, 0).granted.send(());
+            drop(self.dequeue(demand.party, 0).granted.send(reservation));
         }
     }
 

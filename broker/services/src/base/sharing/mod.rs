@@ -72,7 +72,7 @@ impl Sizing {
 /// Returns the capacity of a pool of buffers, by the memory that is free now.
 fn shared_bytes(full_bytes: usize, used_bytes: usize) -> usize {
     let fixed_bytes = memory::scaled(full_bytes);
-    let least_bytes = if memory::current().is_short() { fixed_bytes / LEAST_POOL_PART } else { fixed_bytes };
+    let least_bytes = if memory::with_reservations().is_short() { fixed_bytes / LEAST_POOL_PART } else { fixed_bytes };
 
     // Other pools may fill before the next measurement, too.
     match memory::free_for_buffers() / 2 {

@@ -59,7 +59,7 @@ impl Pool {
     }
 
     pub(super) fn with_grants(capacity: usize, hold: Hold, grants: Grants) -> Arc<Self> {
-        let ledger = Mutex::new(Ledger::new(capacity.max(1), hold));
+        let ledger = Mutex::new(Ledger::new(capacity.max(1), hold, grants.reserve_memory));
         Arc::new(Self { ledger, has_new_waiter: Notify::new(), waited: Mutex::default(), grants })
     }
 
@@ -171,9 +171,11 @@ impl Permit {
         };
         pool.has_new_waiter.notify_waiters();
 
-        granted.await.expect("a demand waits until it is granted or withdrawn");
+        let reservation = granted.await.expect("a demand waits until it is granted or withdrawn");
         wait.ticket = None;
         self.add(wait.demand.more);
+        // The permit has its own now.
+        drop(reservation);
     }
 
     /// Changes the amount, unless that is more than the party may have now.

@@ -3,6 +3,7 @@
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
+use super::ledger::{Demand, Ledger};
 use super::*;
 
 /// Reads `user/subject/member`.
@@ -38,6 +39,20 @@ fn users_take_turns_and_then_their_subjects() {
         }
     }
     assert_eq!(served, ["bob/a", "ann/b", "bob/a", "ann/c", "ann/a", "ann/a"]);
+}
+
+/// Grants counted only once their callers woke. Until then, a busy node gave the same free memory away after each measurement, and was
+/// killed.
+#[test]
+fn memory_is_reserved_before_its_waiter_wakes() {
+    let mut ledger = Ledger::new(10, Hold::Brief, true);
+    ledger.add(party("ann"), 10);
+    let (sender, mut granted) = tokio::sync::oneshot::channel();
+    ledger.enqueue(Demand { party: party("bob"), more: 4, own: 0 }, sender);
+
+    ledger.capacity = 14;
+    ledger.serve();
+    assert_eq!(granted.try_recv().unwrap().bytes(), 4);
 }
 
 #[test]
