@@ -129,7 +129,7 @@ impl World {
 
     /// Whether the cluster has removed the node of a host.
     pub(super) fn is_removed(&self, host: usize) -> bool {
-        self.image().operations.mode(self.nodes[host]) == Mode::Removed
+        matches!(self.image().operations.mode(self.nodes[host]), Mode::Stopping | Mode::Removed)
     }
 
     /// Ends the process of a node that knows that it was removed.
