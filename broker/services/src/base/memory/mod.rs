@@ -99,9 +99,13 @@ impl ProcessMemory {
 
     /// Returns whether that is a change. Other threads wait for it, so that they allocate nothing meanwhile.
     fn set_free_pages(&self, wanted: FreePages) -> bool {
+        let Some(tell_allocator) = SET_FREE_PAGES.get() else { return false };
         let mut free_pages = self.free_pages.lock();
-        let Some(set) = SET_FREE_PAGES.get().filter(|_| *free_pages != wanted) else { return false };
-        set(wanted);
+        if *free_pages == wanted {
+            return false;
+        }
+
+        tell_allocator(wanted);
         *free_pages = wanted;
         true
     }
