@@ -34,6 +34,7 @@ highwater_protocol::plantable! {
     MachineForgottenWithLeadership: "a leader that steps down drops its replicated state along with its soft state",
     ProposalsPassedOn: "a follower decides requests and forwards their entries to the leader",
     LossSleptThrough: "a partition keeps hibernating after its leader's node is lost",
+    SilentLearnerPromoted: "a new replica of a short log becomes a voter although it has never answered",
     HibernatesAfterLoss: "a follower hibernates at the late request of a leader that is lost",
     ResignedInSilence: "a leader whose replica goes offline does not tell the other nodes",
     BehindBelieved: "a follower requests a segment transfer although it has the entries, and does not acknowledge them",

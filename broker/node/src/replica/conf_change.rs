@@ -160,10 +160,12 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a replica responds, lacks only the newest entries, and is not held back by the throttle.
     fn is_nearly_caught_up(&self, inner: &Inner<M>, id: u64) -> bool {
-        let last = inner.raft.last_index();
-        self.responds(inner, id)
-            && inner.has_entry(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES))
-            && !self.is_held_back(inner, id)
+        // Raft counts a new replica as active before its node has even created it. Only a confirmed entry shows that it exists.
+        let mut needed = inner.raft.last_index().saturating_sub(NEARLY_CAUGHT_UP_ENTRIES).max(1);
+        if planted!(SilentLearnerPromoted) {
+            needed = 0;
+        }
+        self.responds(inner, id) && inner.has_entry(id, needed) && !self.is_held_back(inner, id)
     }
 
     /// Chooses the next leader among the voters that respond: one with room on its disk, then one whose node has caught up, and

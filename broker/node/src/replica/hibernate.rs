@@ -65,7 +65,9 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// Starts the Raft clock, unless this is the group's only replica.
     pub(crate) fn wake(&mut self) {
-        if self.next_tick.is_none() && self.raft.replicas().len() > 1 {
+        // Counting the members is not enough: a new replica knows only the founders at first, and is not among them.
+        let has_peers = || self.raft.replicas().any(|(raft_id, _)| raft_id != self.raft.id());
+        if self.next_tick.is_none() && has_peers() {
             self.next_tick = Some(Monotonic(0));
         }
     }

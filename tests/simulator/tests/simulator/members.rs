@@ -3,8 +3,10 @@
 use highwater_node::planted::Bug;
 use highwater_protocol::ids::PartitionId;
 use highwater_simulator::ledger::Violation;
-use highwater_simulator::world::World;
+use highwater_simulator::planted::plant;
+use highwater_simulator::world::{Traffic, World};
 
+use crate::nodes::create;
 use crate::story::{again, check};
 
 /// A partition moves to other nodes. In the middle, two of the old replicas reach only each other. They do not know
@@ -120,6 +122,58 @@ fn a_new_voter_leads_only_when_it_knows_that_it_votes() {
         })
     };
     check(story, 3, &[Bug::LearnerToldToLead]);
+}
+
+/// A partition that was created with one replica, and is assigned to a second host that has not learned of that yet.
+struct LateReplica {
+    world: World,
+    place: PartitionId,
+    founder: usize,
+    late: usize,
+}
+
+fn add_a_late_replica() -> Result<LateReplica, Violation> {
+    let mut world = World::calm(1, 3)?;
+    world.be_quiet(true);
+    create(&mut world, "single", 1, 1)?;
+    world.live(2000)?;
+    let place = (world.image().topic("single").expect("it was created").id, 0);
+    let founder = world.led(place)?;
+    let controller = world.controller()?;
+    let late = (0..3).find(|host| ![founder, controller].contains(host)).expect("a third host");
+
+    world.hold(Traffic::Images(late));
+    world.move_to(place, &[founder, late]);
+    world.live(5000)?;
+    Ok(LateReplica { world, place, founder, late })
+}
+
+/// A short log lacked few enough entries even on a replica that did not exist yet. It became a voter, and the leader lost its majority.
+#[test]
+fn a_replica_becomes_a_voter_only_after_it_has_answered() -> Result<(), Violation> {
+    let LateReplica { mut world, place, founder, late } = add_a_late_replica()?;
+    assert_eq!(world.serving(place), Some(founder));
+
+    world.take_held(Traffic::Images(late))?;
+    let has_joined = |world: &World| world.image().partition(place.0, place.1).is_some_and(|it| it.joining.is_empty());
+    assert!(world.wait(10_000, has_joined)?, "the replica does not join");
+    world.end()
+}
+
+/// A new replica knew only the single founder as a member, so its clock never started. It trusted a leader that had stepped down
+/// forever, and ignored all requests for its vote.
+#[test]
+fn a_voter_that_is_not_yet_in_its_own_membership_votes() -> Result<(), Violation> {
+    // This is the shortest way to such a voter. Otherwise it needs a log that takes more than one append to copy.
+    plant(Some(Bug::SilentLearnerPromoted.into()));
+    let grown = add_a_late_replica();
+    plant(None);
+    let LateReplica { mut world, place, late, .. } = grown?;
+    assert_eq!(world.serving(place), None);
+
+    world.take_held(Traffic::Images(late))?;
+    assert!(world.wait(10_000, |world| world.serving(place).is_some())?, "the partition has no leader");
+    world.end()
 }
 
 /// A node was away until the others had trimmed the entries that it lacked. After a segment transfer, its leaders

@@ -200,15 +200,20 @@ fn large_cluster(nodes: usize, partitions_per_node: usize) -> Result<World, Viol
     expect(&mut world, 30, "all register", |world| world.image().brokers.len() == nodes)?;
     world.be_quiet(true);
     for number in 0..nodes {
-        create(&mut world, &format!("idle{number}"), partitions_per_node)?;
+        create(&mut world, &format!("idle{number}"), partitions_per_node, 3)?;
     }
     world.live(15_000)?;
     Ok(world)
 }
 
-fn create(world: &mut World, name: &str, partitions: usize) -> Result<(), Violation> {
+pub(crate) fn create(
+    world: &mut World,
+    name: &str,
+    partitions: usize,
+    replication_factor: i16,
+) -> Result<(), Violation> {
     let num_partitions = i32::try_from(partitions).expect("few");
-    let topic = CreatableTopic { name: name.to_owned(), num_partitions, replication_factor: 3, ..Default::default() };
+    let topic = CreatableTopic { name: name.to_owned(), num_partitions, replication_factor, ..Default::default() };
     let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 5000, validate_only: false };
     let host = world.controller()?;
     let (ids, fixed) = (vec![world.node(host).random_id()], world.node(host).static_config().clone());
@@ -313,7 +318,7 @@ fn sixty_nodes_form_a_cluster_lose_a_rack_and_are_balanced() -> Result<(), Viola
         racks_of_voters(world)[rack] == 0 && lost.iter().all(|host| world.is_fenced(*host))
     })?;
     // These have two replicas in one rack.
-    create(&mut world, "meanwhile", 2 * per_node)?;
+    create(&mut world, "meanwhile", 2 * per_node, 3)?;
     lost.iter().for_each(|host| world.switch_on(*host));
     expect(&mut world, 30, "the rack is back", |world| {
         racks_of_voters(world)[rack] > 0 && !lost.iter().any(|host| world.is_fenced(*host))
