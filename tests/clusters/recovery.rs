@@ -63,6 +63,7 @@ fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
     });
     cluster.kill(&[0, 1]);
     cluster.lose_disk(1);
+    cluster.start_rejected(0, "see `highwater recover-cluster --help`");
 
     let dir = cluster.directory(0).display().to_string();
     let told = said("", &["recover-cluster", &dir]);

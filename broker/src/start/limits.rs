@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// How often a start checks whether the node is ready, and a stop whether leadership has moved.
 pub(super) const READY_CHECK: Duration = Duration::from_millis(5);
+/// How often a node that is not ready yet logs what it waits for.
+pub(super) const WAITING_NOTICE: Duration = Duration::from_secs(10);
 /// How long a node that cannot start sends heartbeats, which tell its peers why. They repeat that in `cluster health`.
 pub(super) const REFUSAL_NOTICE: Duration = Duration::from_millis(300);
 /// How often a node checks whether the cluster has removed it.

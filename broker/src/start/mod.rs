@@ -62,7 +62,7 @@ use tokio::sync::watch;
 
 use self::banner::Banner;
 pub use self::error::StartError;
-use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE};
+use self::limits::{ENFORCEMENT_WARNING, READY_CHECK, REFUSAL_NOTICE, WAITING_NOTICE};
 use self::ports::{ClientPorts, KafkaPorts};
 pub use self::running::Running;
 use self::threads::NodeThreads;
@@ -300,7 +300,15 @@ fn start_threads(node_threads: &NodeThreads, shell: &Shell) -> std::io::Result<V
 
 /// A single node is ready at once. In a cluster, a node waits for a controller.
 async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
+    let mut last_notice = tokio::time::Instant::now();
     while !node.is_ready() {
+        if last_notice.elapsed() >= WAITING_NOTICE {
+            last_notice = tokio::time::Instant::now();
+            tracing::info!(
+                "still waiting for the controller, which needs a majority of the nodes: start the nodes that are down. If most \
+                 nodes have lost their data directories, see `highwater recover-cluster --help`"
+            );
+        }
         if let Some(error) = node.start_failure() {
             tokio::time::sleep(REFUSAL_NOTICE).await;
             return Err(error.into());
