@@ -196,9 +196,7 @@ fn an_added_node_with_a_cluster_of_its_own_stops_only_itself() {
     cluster.finish(EXPECTED);
 }
 
-/// With certificates, only the list says which hosts a node may join.
-#[test]
-fn the_first_node_with_tls_waits_for_a_longer_list() {
+fn grow_with_tls() -> (Cluster, Certificates) {
     let mut cluster = prepare(3);
     let hosts = cluster.hosts();
     let certificates = Certificates::new(&hosts);
@@ -207,7 +205,34 @@ fn the_first_node_with_tls_waits_for_a_longer_list() {
     }
     cluster.set_operator(&certificates.text(&hosts[0]));
     grow(&mut cluster);
+    (cluster, certificates)
+}
 
+/// A second cluster has no users, so it rejected their logins, and clients gave up. Only its own health named the cause.
+#[test]
+fn a_user_with_a_password_gets_past_a_second_cluster() {
+    let (mut cluster, certificates) = grow_with_tls();
+    let password = certificates.text("password");
+    std::fs::write(&password, "a long enough password").expect("writes");
+    cluster.operate(&["user", "create", "app", "--new-password-file", &password]);
+
+    cluster.kill(&[0, 1, 2]);
+    cluster.lose_disk(0);
+    cluster.start_only(&[0]);
+    cluster.start_missing();
+    assert!(cluster.process(0).wait_for_log("this node is a second cluster", WITHIN).is_some());
+    wait_for_health(&cluster, 1, "is in contact with node 1 of another cluster");
+
+    let user =
+        cluster.operate(&["whoami", "--tls", &certificates.text(""), "--user", "app", "--password-file", &password]);
+    assert!(user.contains("user: app"), "{user}");
+    cluster.finish(&[EXPECTED, &["unknown user"]].concat());
+}
+
+/// With certificates, only the list says which hosts a node may join.
+#[test]
+fn the_first_node_with_tls_waits_for_a_longer_list() {
+    let (mut cluster, _certificates) = grow_with_tls();
     cluster.kill(&[0]);
     cluster.lose_disk(0);
     cluster.start_during(0, || {

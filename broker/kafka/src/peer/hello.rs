@@ -72,6 +72,12 @@ pub(super) struct OtherCluster {
 }
 
 impl Welcome {
+    /// Returns the answer of this node. A rejection names its cluster too, so that the other node can report a second cluster.
+    pub(super) fn of(port: &PeerPort, rejection: String) -> Self {
+        let cluster_id = port.serving_node().map(|served| served.node.identity().cluster_id.as_bytes().to_vec());
+        Self { rejection, node_id: Some(port.own), cluster_id: cluster_id.unwrap_or_default() }
+    }
+
     /// Returns the id of the node that has accepted a handshake, if that node names it.
     pub(super) fn accepted(self, hello: &Hello) -> io::Result<Option<i32>> {
         let Self { rejection, node_id, cluster_id } = self;

@@ -170,15 +170,14 @@ async fn receive_frames(
     }
     if stream.sender.known().is_some_and(<[i32]>::is_empty) {
         // Without an answer, the other node would try again twenty times a second.
-        write_message(&mut stream, &Welcome { rejection: NOT_LISTED.to_owned(), ..Welcome::default() }).await?;
+        write_message(&mut stream, &Welcome::of(port, NOT_LISTED.to_owned())).await?;
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, NOT_LISTED));
     }
 
     // Until this node has started, the connection just ends, and the other node retries.
     let Some(served) = port.serving_node() else { return Ok(()) };
     let refusal = hello.rejection(port, &served, &stream.sender).unwrap_or_default();
-    let cluster_id = served.node.identity().cluster_id.as_bytes().to_vec();
-    write_message(&mut stream, &Welcome { rejection: refusal.clone(), node_id: Some(port.own), cluster_id }).await?;
+    write_message(&mut stream, &Welcome::of(port, refusal.clone())).await?;
     if !refusal.is_empty() {
         tracing::warn!(node_id = hello.node_id, reason = refusal, "rejected a connection of another node");
         return stream.shutdown().await;

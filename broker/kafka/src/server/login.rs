@@ -149,7 +149,11 @@ pub(super) async fn log_in(
             }
             Err(failed) => {
                 failed.report(shell, client);
-                write(stream, failed.response).await?;
+                // A second cluster lacks the users of the first. Clients give up after a rejected login, but try their other
+                // bootstrap addresses after a closed connection.
+                if !shell.node.is_second_cluster() {
+                    write(stream, failed.response).await?;
+                }
                 return Err(HandshakeError::Login);
             }
         }
