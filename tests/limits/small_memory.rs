@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{self, concatenated};
 use highwater_protocol::message::create_acls_request::AclCreation;
+use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
@@ -15,9 +16,9 @@ use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPart
 use highwater_protocol::message::produce_request::PartitionProduceData;
 use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
-    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteGroupsRequest, DescribeAclsRequest,
-    DescribeConfigsRequest, FetchRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest,
-    OffsetFetchRequest, ProduceRequest, SyncGroupRequest,
+    ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreateAclsRequest, DeleteAclsRequest, DeleteGroupsRequest,
+    DescribeAclsRequest, DescribeConfigsRequest, FetchRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest,
+    OffsetCommitRequest, OffsetFetchRequest, ProduceRequest, SyncGroupRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -636,10 +637,15 @@ fn large_offsets_wait_while_memory_is_full() {
     assert_eq!(wire.call(&request, 2).expect("answers").error_code, ErrorCode::CoordinatorLoadInProgress.number());
 }
 
-/// One request for 25,000 ACLs with long names got the node killed.
+/// A list of 25,000 ACLs with long names got the node killed. So did a list or a deletion of 199,000 with short names.
 #[test]
 #[ignore = "needs root"]
-fn a_list_of_acls_that_does_not_fit_is_rejected() {
+fn a_request_for_more_acls_than_fit_is_rejected() {
+    list_and_delete_acls(2000, 900);
+    list_and_delete_acls(25_000, 1);
+}
+
+fn list_and_delete_acls(count: usize, name_bytes: usize) {
     const TOPIC: i8 = 2;
     const LITERAL: i8 = 3;
     const READ: i8 = 3;
@@ -649,17 +655,17 @@ fn a_list_of_acls_that_does_not_fit_is_rejected() {
     let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     let node = start_with(&[authorizer, ("super.users", "User:ANONYMOUS")]);
     let mut wire = node.connect();
-    for hundred in 0..20 {
+    for thousand in 0..count / 1000 {
         let creation = |number| AclCreation {
             resource_type: TOPIC,
-            resource_name: format!("{hundred}-{number}-{}", "t".repeat(900)),
+            resource_name: format!("{thousand}-{number}-{}", "t".repeat(name_bytes)),
             resource_pattern_type: LITERAL,
-            principal: format!("User:{}", "u".repeat(900)),
+            principal: format!("User:{}", "u".repeat(name_bytes)),
             host: "*".to_owned(),
             operation: READ,
             permission_type: ALLOW,
         };
-        let request = CreateAclsRequest { creations: (0..100).map(creation).collect() };
+        let request = CreateAclsRequest { creations: (0..1000).map(creation).collect() };
         assert_eq!(wire.call(&request, 1).expect("answers").results[0].error_code, 0);
     }
     let request = DescribeAclsRequest {
@@ -671,11 +677,27 @@ fn a_list_of_acls_that_does_not_fit_is_rejected() {
         operation: ANY,
         permission_type: ANY,
     };
-    assert_eq!(wire.call(&request, 1).expect("answers").resources.len(), 2000);
+    assert_eq!(wire.call(&request, 1).expect("answers").resources.len(), count);
 
     set_limit(&node, TOO_FEW_BYTES);
     let message = wire.call(&request, 1).expect("answers").error_message.unwrap_or_default();
     assert!(message.contains("filter them by resource or principal"), "{message}");
+
+    let filter = DeleteAclsFilter {
+        resource_type_filter: ANY,
+        resource_name_filter: None,
+        pattern_type_filter: ANY,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY,
+        permission_type: ANY,
+    };
+    let deletion = DeleteAclsRequest { filters: vec![filter] };
+    let mut delete = || wire.call(&deletion, 1).expect("answers").filter_results.remove(0);
+    assert_eq!(delete().error_code, ErrorCode::ThrottlingQuotaExceeded.number());
+
+    set_limit(&node, LIMIT_BYTES);
+    assert_eq!(delete().matching_acls.len(), count);
 }
 
 /// Starts a node whose coordinator of the group `classic` is ready.

@@ -458,27 +458,39 @@ pub(in super::super) fn restore(image: &Image, saved: &AclChange) -> Result<Vec<
 
 /// DeleteAcls: removes what each filter finds.
 pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (Vec<Change>, Reply) {
-    let acls = &image.security.acls;
     let mut removed: BTreeSet<Acl> = BTreeSet::new();
-    let mut rules_read = 0;
     let mut filter_results = Vec::new();
-    for filter in &request.filters {
+    for filter in deletion_filters(image, request) {
         let mut result = DeleteAclsFilterResult { error_message: None, ..DeleteAclsFilterResult::default() };
-        match deletion_filter(image, filter, rules_read) {
+        match filter {
             Ok(filter) => {
-                let matches: Vec<Acl> = acls.find(&filter).collect();
-                let reads_all = filter.resource_name.is_none() && filter.principal.is_none();
-                rules_read += if reads_all { acls.count } else { matches.len() };
-                result.matching_acls = matches.iter().map(matching).collect();
-                removed.extend(matches);
+                for acl in image.security.acls.find(&filter) {
+                    result.matching_acls.push(matching(&acl));
+                    removed.insert(acl);
+                }
             }
             Err(rejection) => (result.error_code, result.error_message) = error_fields(rejection),
         }
         filter_results.push(result);
     }
 
-    let changes = removed.iter().map(|acl| Kind::AclRemoved(change(acl)).into()).collect();
+    let changes = removed.into_iter().map(|acl| Kind::AclRemoved(change(&acl)).into()).collect();
     (changes, Reply::DeleteAcls(DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() }))
+}
+
+/// Returns each filter of a DeleteAcls request, or why it is rejected.
+pub fn deletion_filters(
+    image: &Image,
+    request: &DeleteAclsRequest,
+) -> impl Iterator<Item = Result<AclFilter, Rejection>> {
+    let acls = &image.security.acls;
+    let mut rules_read = 0;
+    request.filters.iter().map(move |filter| {
+        let filter = deletion_filter(image, filter, rules_read)?;
+        let reads_all = filter.resource_name.is_none() && filter.principal.is_none();
+        rules_read += if reads_all { acls.count } else { acls.find(&filter).count() };
+        Ok(filter)
+    })
 }
 
 fn check_rules_read(count: usize) -> Result<(), Rejection> {

@@ -1,6 +1,6 @@
 //! ACLs: DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31). The controller decides about changes.
 
-use highwater_core::controller::security::acls::parse_filter;
+use highwater_core::controller::security::acls::{deletion_filters, parse_filter};
 use highwater_core::controller::security::check_level;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
@@ -14,7 +14,7 @@ use highwater_protocol::message::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
     DescribeAclsResponse,
 };
-use highwater_protocol::records::memory;
+use highwater_protocol::records::memory::{self, ReservedMemory};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::{Resource, acl_resource};
@@ -24,21 +24,49 @@ use crate::api::request::errors::unconfirmed;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
-    context.respond(&match describe_acls(context, &request) {
-        Ok(resources) => DescribeAclsResponse { error_message: None, resources, ..DescribeAclsResponse::default() },
-        Err(Rejection { code, message }) => DescribeAclsResponse {
-            error_code: code.number(),
-            error_message: Some(message),
-            ..DescribeAclsResponse::default()
-        },
+/// The working memory that a request needs for each ACL that it finds.
+#[derive(Clone, Copy)]
+struct AclCost {
+    fixed_bytes: usize,
+    copies_of_names: usize,
+}
+
+/// The response, before and after it is encoded.
+const LISTING: AclCost = AclCost { fixed_bytes: 192, copies_of_names: 3 };
+/// The same, and the controller's entry and the audit log.
+const DELETION: AclCost = AclCost { fixed_bytes: 768, copies_of_names: 5 };
+
+impl AclCost {
+    fn of(self, acls: impl Iterator<Item = Acl>) -> usize {
+        acls.map(|acl| self.fixed_bytes + self.copies_of_names * (acl.resource_name.len() + acl.principal.len())).sum()
+    }
+}
+
+fn reserve(bytes: usize) -> Result<ReservedMemory, Rejection> {
+    memory::reserve(bytes).map_err(|error| {
+        let message = format!("too many ACLs for one request: filter them by resource or principal ({error})");
+        Rejection::new(ErrorCode::ThrottlingQuotaExceeded, message)
     })
 }
 
+pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
+    match describe_acls(context, &request) {
+        Ok((resources, _reserved)) => {
+            context.respond(&DescribeAclsResponse { error_message: None, resources, ..DescribeAclsResponse::default() })
+        }
+        Err(Rejection { code, message }) => context.respond(&DescribeAclsResponse {
+            error_code: code.number(),
+            error_message: Some(message),
+            ..DescribeAclsResponse::default()
+        }),
+    }
+}
+
+/// Keep the reserved memory until the response is encoded.
 fn describe_acls(
     context: &RequestContext,
     request: &DescribeAclsRequest,
-) -> Result<Vec<DescribeAclsResource>, Rejection> {
+) -> Result<(Vec<DescribeAclsResource>, ReservedMemory), Rejection> {
     check(context, Operation::Describe)?;
     let numbers =
         [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type];
@@ -46,13 +74,7 @@ fn describe_acls(
     let filter = parse_filter(numbers, names.map(Option::as_ref))?;
     let image = context.shell.image();
     let acls = &image.security.acls;
-
-    // The response needs each name twice while it is encoded.
-    let name_bytes: usize = acls.find(&filter).map(|acl| acl.resource_name.len() + acl.principal.len()).sum();
-    let _reserved = memory::reserve(2 * name_bytes).map_err(|error| {
-        let message = format!("too many ACLs to list at once: filter them by resource or principal ({error})");
-        Rejection { code: ErrorCode::ThrottlingQuotaExceeded, message }
-    })?;
+    let reserved = reserve(LISTING.of(acls.find(&filter)))?;
 
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     // All ACLs of a resource follow each other.
@@ -74,7 +96,7 @@ fn describe_acls(
             resources.push(DescribeAclsResource { resource_type, resource_name, pattern_type, acls });
         }
     }
-    Ok(resources)
+    Ok((resources, reserved))
 }
 
 pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actions: &mut Actions) -> Answer {
@@ -98,16 +120,25 @@ fn create_failed(count: usize, Rejection { code, message }: Rejection) -> Create
 
 pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.filters.len();
-    if let Err(failure) = check(context, Operation::Alter) {
-        return context.respond(&delete_failed(count, failure));
-    }
+    let reserved = match admit_deletion(context, &request) {
+        Ok(reserved) => reserved,
+        Err(failure) => return context.respond(&delete_failed(count, failure)),
+    };
     let reply = context.shell.ask_controller(Request::DeleteAcls(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
+        let _reserved = reserved;
         match reply.await {
             Ok(Reply::DeleteAcls(response)) => response,
             other => delete_failed(count, unconfirmed(other)),
         }
     })
+}
+
+fn admit_deletion(context: &RequestContext, request: &DeleteAclsRequest) -> Result<ReservedMemory, Rejection> {
+    check(context, Operation::Alter)?;
+    let image = context.shell.image();
+    let filters = deletion_filters(&image, request).flatten();
+    reserve(filters.map(|filter| DELETION.of(image.security.acls.find(&filter))).sum())
 }
 
 fn delete_failed(count: usize, Rejection { code, message }: Rejection) -> DeleteAclsResponse {
