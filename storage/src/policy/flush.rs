@@ -13,6 +13,8 @@ const LARGE_FLUSH_FACTOR: usize = 16;
 const AVERAGE_FACTOR: usize = 4;
 /// A sync waits for the disk this many times: for the bytes, for the file system's metadata, and for its commit.
 const SYNC_DELAYS: u32 = 3;
+/// An overfull flush may sync this many times its own bytes of further backlog, so that the backlog shrinks under any load.
+const CATCH_UP_FACTOR: u64 = 2;
 /// A flush stops waiting to grow once nothing has arrived for this long.
 const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 
@@ -62,6 +64,8 @@ pub struct FlushPlan {
     /// A sync also writes what earlier flushes have journalled, and all replicas wait for that. This limits those bytes.
     most_backlog: u64,
     most_synced_logs: usize,
+    /// While producers wait for write-back, the most bytes that they add to a flush. One with more is *overfull*.
+    overfull_above: Option<u64>,
 }
 
 /// How a flush makes the entries of one log durable.
@@ -94,6 +98,8 @@ impl DiskPolicy {
             least_segment_sync_bytes: self.sizes.segment_sync_bytes,
             most_backlog,
             most_synced_logs: self.flush_limit.synced_logs,
+            // Producers may fill a flush, and add as much again from their saved shares.
+            overfull_above: self.holds_producers_back(now).then_some(2 * self.flush_limit.bytes),
         }
     }
 
@@ -219,24 +225,25 @@ impl FlushPlan {
     /// Returns the plan for each log, given its new bytes, and what the syncs will write. `dirty_bytes_of` gets the position of
     /// a log, and is only called for large ones.
     pub fn routes(&self, logs: &[usize], dirty_bytes_of: impl Fn(usize) -> u64) -> (Vec<LogPlan>, SyncedBytes) {
-        let least_bytes = self.least_synced_bytes(logs.iter().copied());
+        let plan = self.adjusted_to(logs.iter().sum::<usize>() as u64);
+        let least_bytes = plan.least_synced_bytes(logs.iter().copied());
         let mut plans = vec![LogPlan::Journal; logs.len()];
         let mut synced = SyncedBytes::default();
         let mut total_excess = 0;
         for (position, &bytes) in logs.iter().enumerate().filter(|(_, bytes)| **bytes >= least_bytes) {
-            if synced.logs == self.most_synced_logs {
+            if synced.logs == plan.most_synced_logs {
                 break;
             }
             let backlog = dirty_bytes_of(position).saturating_sub(bytes as u64);
             // As much backlog as the log has new bytes costs no more than their copy in the journal.
             let excess = backlog.saturating_sub(bytes as u64);
-            if total_excess + excess <= self.most_backlog {
+            if total_excess + excess <= plan.most_backlog {
                 total_excess += excess;
                 synced.new += bytes;
                 synced.backlog += backlog;
                 synced.logs += 1;
                 plans[position] = LogPlan::Sync;
-            } else if excess > self.most_backlog {
+            } else if excess > plan.most_backlog {
                 plans[position] = LogPlan::JournalAndSyncSoon;
             }
         }
@@ -255,6 +262,15 @@ impl FlushPlan {
         let synced_bytes: usize = logs.filter(|bytes| *bytes >= least_bytes).sum();
         let has_long_syncs = synced_bytes >= LARGE_FLUSH_FACTOR * self.least_segment_sync_bytes;
         has_long_syncs.then_some(self.least_segment_sync_bytes)
+    }
+
+    /// Returns the plan for a flush of this size. An overfull one has entries of other leaders, which do not wait for write-back.
+    /// In the journal, they would build up a backlog that no later sync could take on.
+    fn adjusted_to(self, bytes: u64) -> Self {
+        if self.overfull_above.is_none_or(|full| bytes <= full) {
+            return self;
+        }
+        Self { path: Some(WritePath::Sync), most_backlog: self.most_backlog + CATCH_UP_FACTOR * bytes, ..self }
     }
 
     /// Returns from how many new bytes on a log is synced.

@@ -36,6 +36,8 @@ pub struct Load {
     pub batches: usize,
     /// The size of a batch.
     pub batch_bytes: usize,
+    /// Whether they are leaders on other nodes. A follower appends their entries without admission.
+    pub are_leaders: bool,
 }
 
 /// Sends requests at its part of `rate`, in bytes per second. Without a rate, it sends as many as it can.
@@ -65,7 +67,12 @@ pub(super) async fn produce(node: &Node<'_>, load: Load, client: usize, rate: &C
             node.executor.sleep_until(due + interval * client as u32 / load.producers as u32).await;
             due += interval;
         }
-        send(node, request, &mut share).await;
+        if load.are_leaders {
+            receive(node, &request).await;
+            node.append(request);
+        } else {
+            send(node, request, &mut share).await;
+        }
     }
 }
 
@@ -82,10 +89,13 @@ pub(super) async fn write_small_records(node: &Node<'_>, load: Load, latencies: 
     }
 }
 
-async fn send(node: &Node<'_>, request: Request, share: &mut Share) {
+async fn receive(node: &Node<'_>, request: &Request) {
     let time_of_bytes = time_of(request.bytes() as u64, BYTES_PER_PROCESSOR_SECOND);
     node.compute(REQUEST_COST + BATCH_COST * request.logs.len() as u32 + time_of_bytes).await;
+}
 
+async fn send(node: &Node<'_>, request: Request, share: &mut Share) {
+    receive(node, &request).await;
     while !is_admitted(node, share, request.bytes()) {
         node.executor.wait(&node.admission_changed).await;
     }

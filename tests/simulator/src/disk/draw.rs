@@ -28,6 +28,7 @@ impl Draw {
             in_flight: chance.one_of(&[1, 5, 5, 5, 50]),
             batches: chance.log_uniform(1, most_batches as u64) as usize,
             batch_bytes,
+            are_leaders: false,
         };
 
         let volume = draw_volume(chance);
