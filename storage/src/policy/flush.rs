@@ -13,7 +13,7 @@ const LARGE_FLUSH_FACTOR: usize = 16;
 const AVERAGE_FACTOR: usize = 4;
 /// A sync waits for the disk this many times: for the bytes, for the file system's metadata, and for its commit.
 const SYNC_DELAYS: u32 = 3;
-/// An overfull flush may sync this many times its own bytes of further backlog, so that the backlog shrinks under any load.
+/// An overfull flush may sync this many times its own bytes of further backlog.
 const CATCH_UP_FACTOR: u64 = 2;
 /// A flush stops waiting to grow once nothing has arrived for this long.
 const GROWTH_SILENCE: Duration = Duration::from_millis(4);
