@@ -1,9 +1,10 @@
 //! Nodes connect to each other with TLS, and know each other by their certificates.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_tests::certificates::{Certificates, TestCa, in_a_year};
@@ -12,6 +13,10 @@ use highwater_tests::loopback::unused_address;
 use highwater_tests::process::raise_open_files;
 use highwater_tests::programs::binary;
 use highwater_tests::size::scaled;
+use highwater_tests::wait;
+use prost::Message;
+use rustls::{ClientConnection, StreamOwned};
+use uuid::Uuid;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -92,6 +97,66 @@ fn a_certificate_is_valid_only_for_the_nodes_whose_host_it_names() {
     let reason = "the certificate does not name the host of node 3";
     assert!(log.iter().any(|line| line.contains(reason)), "the controller rejects the registration: {log:#?}");
     cluster.finish(&[EXPECTED, &["rejected a connection"]].concat());
+}
+
+/// The first message of a connecting node.
+#[derive(Message)]
+struct Hello {
+    #[prost(int32, tag = "1")]
+    node_id: i32,
+    #[prost(bytes = "vec", tag = "3")]
+    cluster_id: Vec<u8>,
+}
+
+/// The answer to a [`Hello`].
+#[derive(Message)]
+struct Welcome {
+    #[prost(string, tag = "1")]
+    rejection: String,
+}
+
+/// Makes the TLS handshake of a node with the first node.
+fn connect_as_node(cluster: &Cluster, certificates: &Certificates) -> StreamOwned<ClientConnection, TcpStream> {
+    let mut config = certificates.client_config(&cluster.hosts()[0]);
+    config.alpn_protocols = vec![b"highwater".to_vec()];
+    let mut session = ClientConnection::new(Arc::new(config), cluster.peer(0).ip().into()).expect("a session");
+    let mut socket = TcpStream::connect(cluster.peer(0)).expect("connects");
+    socket.set_read_timeout(Some(DEADLINE)).expect("a deadline");
+    session.complete_io(&mut socket).expect("the handshake succeeds");
+    StreamOwned::new(session, socket)
+}
+
+fn introduce(stream: &mut (impl Read + Write), hello: &Hello) -> io::Result<Welcome> {
+    let length = u32::try_from(hello.encoded_len()).expect("it is short");
+    stream.write_all(&[b"HWP1", &length.to_be_bytes()[..], &hello.encode_to_vec()].concat())?;
+
+    let mut length = [0; 4];
+    stream.read_exact(&mut length)?;
+    let mut answer = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut answer)?;
+    Ok(Welcome::decode(answer.as_slice())?)
+}
+
+/// A restarted node learns of added nodes while they connect. It rejected them, and blamed their certificates.
+#[test]
+fn a_certificate_counts_for_a_node_that_is_listed_after_the_tls_handshake() {
+    let (cluster, certificates) = start(Cluster::prepare(SETUP));
+    let info: serde_json::Value = serde_json::from_str(&cluster.operate(&["cluster", "info", "--json"])).expect("JSON");
+    let cluster_id: Uuid = info["cluster_id"].as_str().expect("an id").parse().expect("a UUID");
+
+    // On a busy host, the message may come too late for the connection, or before the node has updated its list.
+    let too_early = "is not listed as a peer";
+    let mut node_id = 3;
+    let welcome = wait::until_ok("the node answers", HEALTHY_WITHIN, || {
+        node_id += 1;
+        let mut stream = connect_as_node(&cluster, &certificates);
+        cluster.operate(&["cluster", "add", &format!("{node_id}={}", unused_address())]);
+        let hello = Hello { node_id, cluster_id: cluster_id.as_bytes().to_vec() };
+        let welcome = introduce(&mut stream, &hello).map_err(|error| error.to_string())?;
+        if welcome.rejection.contains(too_early) { Err(welcome.rejection) } else { Ok(welcome) }
+    });
+    assert_eq!(welcome.rejection, "");
+    cluster.finish(&[EXPECTED, &[too_early]].concat());
 }
 
 #[test]

@@ -11,10 +11,10 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DistinguishedName, DnType,
     IsCa, KeyIdMethod, KeyPair, RevokedCertParams, SerialNumber,
 };
-use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tempfile::TempDir;
 
 use crate::programs::binary;
@@ -53,12 +53,27 @@ impl Certificates {
 
     /// Returns the configuration of a server that has the certificate of a node.
     pub fn server_config(&self, node: &str) -> Arc<ServerConfig> {
-        let chain = CertificateDer::pem_file_iter(self.path(node).join("tls.crt")).expect("a file");
-        let chain = chain.collect::<Result<Vec<_>, _>>().expect("certificates");
-        let key = PrivateKeyDer::from_pem_file(self.path(node).join("tls.key")).expect("a key");
+        let (chain, key) = self.chain_and_key(node);
         let config = ServerConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions();
         let config = config.expect("known versions").with_no_client_auth().with_single_cert(chain, key);
         Arc::new(config.expect("they fit together"))
+    }
+
+    /// Returns the configuration of a client that trusts the CA, and presents the certificate of a node or client.
+    pub fn client_config(&self, name: &str) -> ClientConfig {
+        let mut roots = RootCertStore::empty();
+        roots.add(CertificateDer::from_pem_file(self.path("ca.crt")).expect("a certificate")).expect("a CA");
+        let (chain, key) = self.chain_and_key(name);
+        let config = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions();
+        let config = config.expect("known versions").with_root_certificates(roots);
+        config.with_client_auth_cert(chain, key).expect("they fit together")
+    }
+
+    fn chain_and_key(&self, name: &str) -> (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>) {
+        let chain = CertificateDer::pem_file_iter(self.path(name).join("tls.crt")).expect("a file");
+        let chain = chain.collect::<Result<Vec<_>, _>>().expect("certificates");
+        let key = PrivateKeyDer::from_pem_file(self.path(name).join("tls.key")).expect("a key");
+        (chain, key)
     }
 
     /// Returns the path of a directory or of a file as text.

@@ -142,6 +142,8 @@ impl Hello {
         let cluster = uuid(&self.cluster_id);
         let directory = uuid(&self.directory_id);
         let known = served.node.image().brokers.get(&self.node_id).map(|broker| broker.directory_id);
+        let listed = served.node.node_addresses();
+        let sender = sender.clone().among(&listed);
         if cluster != identity.cluster_id {
             Some(format!(
                 "node {} belongs to cluster {cluster}, but this is cluster {}: check its list of nodes and its data directory",
@@ -149,7 +151,7 @@ impl Hello {
             ))
         } else if let Some(wanted) = self.to.filter(|wanted| *wanted != port.own) {
             Some(wrong_node(port.own, wanted))
-        } else if self.node_id == port.own || !served.node.node_addresses().contains_key(&self.node_id) {
+        } else if self.node_id == port.own || !listed.contains_key(&self.node_id) {
             Some(match served.node.image().operations.mode(self.node_id) {
                 Mode::Removed => format!("node {} was removed from the cluster: stop it", self.node_id),
                 _ => format!("node {} is not listed as a peer in cluster.nodes of node {}", self.node_id, port.own),

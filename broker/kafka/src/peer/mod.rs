@@ -55,6 +55,17 @@ fn set_socket_options(stream: &TcpStream) -> io::Result<()> {
     Ok(sockopt::set_socket_keepalive(stream, true)?)
 }
 
+/// Splits the addresses in a list of nodes into host and port.
+fn peer_addresses(listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
+    let mut nodes = Vec::new();
+    for (&node_id, address) in listed {
+        if let Some((host, Some(port))) = highwater_services::config::address::split(address) {
+            nodes.push(PeerAddress { node_id, host, port });
+        }
+    }
+    nodes
+}
+
 /// What answers on the port for peers.
 pub(crate) enum PortState {
     /// A node that has not joined a cluster yet.
@@ -113,13 +124,7 @@ impl PeerPort {
 
     /// Sets the nodes that requests go to, and whose certificates count.
     fn set_nodes(&self, listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
-        let mut nodes = Vec::new();
-        for (&node_id, address) in listed {
-            if let Some((host, Some(port))) = highwater_services::config::address::split(address) {
-                nodes.push(PeerAddress { node_id, host, port });
-            }
-        }
-
+        let nodes = peer_addresses(listed);
         self.has_had_peers.store(true, Ordering::Release);
         self.peers.set_nodes(&nodes);
         if let Some(tls) = &self.tls {

@@ -302,6 +302,7 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
         Box::pin(async move {
             // Some requests read from the disk.
             let answering = tokio::task::spawn_blocking(move || {
+                let sender = sender.among(&served.node.node_addresses());
                 let mut actions = Actions::default();
                 let answer = DiskWork::Replication
                     .run(|| served.node.answer_request(&request, sender.known(), served.clocks.read(), &mut actions));

@@ -1,5 +1,6 @@
 //! TLS between nodes. Both sides present a certificate, and each finds out from its own list of nodes which node the other one is.
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -19,6 +20,8 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Notify;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
+
+use super::peer_addresses;
 
 /// Why a connection is rejected whose certificate is valid.
 pub(super) const NOT_LISTED: &str = "its certificate names no host in cluster.nodes";
@@ -49,15 +52,27 @@ pub struct PeerTls {
 
 /// The ids that the node at the other end may have, by its certificate. Without TLS it may have any.
 #[derive(Clone, Default)]
-pub(super) struct SenderIds(Option<Arc<[i32]>>);
+pub(super) struct SenderIds {
+    ids: Option<Arc<[i32]>>,
+    /// What the other end of an accepted connection has presented.
+    certificate: Option<Arc<CertificateDer<'static>>>,
+}
 
 impl SenderIds {
     pub(super) fn contain(&self, node_id: i32) -> bool {
-        self.0.as_ref().is_none_or(|ids| ids.contains(&node_id))
+        self.ids.as_ref().is_none_or(|ids| ids.contains(&node_id))
     }
 
     pub(super) fn known(&self) -> Option<&[i32]> {
-        self.0.as_deref()
+        self.ids.as_deref()
+    }
+
+    /// Returns the ids by this list of nodes, which may have changed since the TLS handshake.
+    pub(super) fn among(mut self, listed: &BTreeMap<i32, String>) -> Self {
+        if let Some(certificate) = &self.certificate {
+            self.ids = Some(nodes_named_by(certificate, &peer_addresses(listed)).into());
+        }
+        self
     }
 }
 
@@ -156,9 +171,10 @@ impl PeerTls {
         if ids.is_empty() && !is_frames {
             return Err(io::Error::new(ErrorKind::PermissionDenied, NOT_LISTED));
         }
+        let certificate = session.peer_certificates().and_then(<[_]>::first).cloned().map(Arc::new);
         let transport = PeerTransport::Tls(Box::new(TlsStream::Server(stream)));
         let protocol = if is_frames { Protocol::Frames } else { Protocol::Grpc };
-        Ok((PeerStream::new(transport, SenderIds(Some(ids.into()))), protocol))
+        Ok((PeerStream::new(transport, SenderIds { ids: Some(ids.into()), certificate }), protocol))
     }
 
     /// Makes a TLS connection to a node, and checks that it is this node.
@@ -173,7 +189,7 @@ impl PeerTls {
             return Err(io::Error::new(ErrorKind::PermissionDenied, reason));
         }
         let transport = PeerTransport::Tls(Box::new(TlsStream::Client(stream)));
-        Ok(PeerStream::new(transport, SenderIds(Some([to.node_id].into()))))
+        Ok(PeerStream::new(transport, SenderIds { ids: Some([to.node_id].into()), certificate: None }))
     }
 
     fn nodes_at_other_end(&self, chain: Option<&[CertificateDer<'_>]>) -> Vec<i32> {
