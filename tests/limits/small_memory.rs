@@ -682,6 +682,7 @@ fn list_and_delete_acls(count: usize, name_bytes: usize) {
     set_limit(&node, TOO_FEW_BYTES);
     let message = wire.call(&request, 1).expect("answers").error_message.unwrap_or_default();
     assert!(message.contains("filter them by resource or principal"), "{message}");
+    assert!(!message.contains("records"), "{message}");
 
     let filter = DeleteAclsFilter {
         resource_type_filter: ANY,

@@ -86,7 +86,7 @@ pub enum RecordsError {
     #[error("the records have more than {0} bytes when recompressed")]
     TooLong(usize),
     /// The process lacks the memory for the records now. The batch may be valid.
-    #[error("cannot read the records: {0}")]
+    #[error("not enough memory: {0}")]
     NoMemory(String),
     /// A record cannot be decoded.
     #[error("record {index} of the batch is invalid: {reason}")]

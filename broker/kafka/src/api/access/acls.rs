@@ -14,7 +14,6 @@ use highwater_protocol::message::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
     DescribeAclsResponse,
 };
-use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::records::memory::{self, ReservedMemory};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
@@ -45,8 +44,7 @@ impl AclCost {
 
 fn reserve(bytes: usize) -> Result<ReservedMemory, Rejection> {
     memory::reserve(bytes).map_err(|error| {
-        let reason = if let RecordsError::NoMemory(reason) = error { reason } else { error.to_string() };
-        let message = format!("too many ACLs for one request: filter them by resource or principal ({reason})");
+        let message = format!("too many ACLs for one request: filter them by resource or principal ({error})");
         Rejection::new(ErrorCode::ThrottlingQuotaExceeded, message)
     })
 }
