@@ -109,12 +109,14 @@ fn an_offset_jump_is_rejected() {
 }
 
 /// The request names 10,000 partitions and asks for 2 GB of each. The answer keeps to fetch.max.bytes and is sent from files.
+/// The kernel may drop records from the page cache at any time, and the node then reads them to check them. The allocator returns free
+/// pages at once here, so that the buffers of finished reads do not count.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /proc")]
 fn a_huge_fetch_takes_little_memory() {
     const PARTITIONS: i32 = 100;
     const CONNECTIONS: usize = 8;
-    let node = TestNode::start(&[]);
+    let node = TestNode::start_under(&["env", "_RJEM_MALLOC_CONF=dirty_decay_ms:0"], &[]);
     let mut wire = node.connect();
     create(&mut wire, "t", PARTITIONS, &[]);
     for partition in 0..PARTITIONS {
