@@ -1,5 +1,5 @@
 # Builds the image of a release from source, for the architecture of this host: docker build --tag highwater .
-FROM rust:1.95.0-slim-bookworm AS build
+FROM rust:1.100.1-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends busybox-static make python3
 WORKDIR /source
 COPY . .

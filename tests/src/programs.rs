@@ -26,7 +26,7 @@ pub fn example(name: &str, features: &[&str]) -> PathBuf {
 /// Builds targets with the profile of this test, and returns the folder of that profile.
 fn build(targets: &[&str]) -> PathBuf {
     let test = std::env::current_exe().expect("the path of this test");
-    let folder = test.ancestors().nth(2).expect("a test is in TARGET/PROFILE/deps");
+    let folder = test.ancestors().nth(5).expect("a test is in TARGET/PROFILE/build/PACKAGE/HASH/out");
     // Cargo did not start this test. `tests/scripts/binaries` has built all programs before.
     let Some(cargo) = std::env::var_os("CARGO") else { return folder.to_owned() };
 

@@ -71,14 +71,13 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     const MULTIPLIER: u32 = 0x5bd1_e995;
     const SHIFT: u32 = 24;
     let mut hash = SEED ^ u32::try_from(bytes.len()).unwrap_or(u32::MAX);
-    let mut words = bytes.chunks_exact(4);
-    for word in &mut words {
-        let mut word = word.iter().rev().fold(0u32, |word, byte| (word << 8) | u32::from(*byte));
+    let (words, rest) = bytes.as_chunks();
+    for word in words {
+        let mut word = u32::from_le_bytes(*word);
         word = word.wrapping_mul(MULTIPLIER);
         word ^= word >> SHIFT;
         hash = hash.wrapping_mul(MULTIPLIER) ^ word.wrapping_mul(MULTIPLIER);
     }
-    let rest = words.remainder();
     if !rest.is_empty() {
         hash ^= rest.iter().rev().fold(0u32, |word, byte| (word << 8) | u32::from(*byte));
         hash = hash.wrapping_mul(MULTIPLIER);

@@ -48,15 +48,16 @@ impl AbortedTransaction {
     pub(crate) fn encode(&self) -> [u8; ABORTED_BYTES] {
         let mut bytes = [0; ABORTED_BYTES];
         let fields = [self.producer_id, self.first_offset.0, self.marker.0, self.last_stable_offset.0];
-        for (place, field) in bytes.chunks_exact_mut(8).zip(fields) {
-            place.copy_from_slice(&field.to_be_bytes());
+        let (places, _) = bytes.as_chunks_mut();
+        for (place, field) in places.iter_mut().zip(fields) {
+            *place = field.to_be_bytes();
         }
         bytes
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut fields =
-            bytes.chunks_exact(8).filter_map(|field| <[u8; 8]>::try_from(field).ok()).map(i64::from_be_bytes);
+        let (fields, _) = bytes.as_chunks();
+        let mut fields = fields.iter().copied().map(i64::from_be_bytes);
         Some(Self {
             producer_id: fields.next()?,
             first_offset: Offset(fields.next()?),

@@ -57,14 +57,13 @@ impl Row {
             self.index.0.to_be_bytes(),
             self.max_timestamp_before.to_be_bytes(),
         ];
-        for (place, field) in bytes.chunks_exact_mut(8).zip(fields) {
-            place.copy_from_slice(&field);
-        }
+        bytes.copy_from_slice(fields.as_flattened());
         bytes
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut fields = bytes.chunks_exact(8).filter_map(|field| <[u8; 8]>::try_from(field).ok());
+        let (fields, _) = bytes.as_chunks();
+        let mut fields = fields.iter().copied();
         Some(Self {
             position: u64::from_be_bytes(fields.next()?),
             offset: Offset(i64::from_be_bytes(fields.next()?)),

@@ -50,7 +50,8 @@ impl Block {
             return Err(damaged());
         }
         let batches = bytes.split_to(info.batch_bytes as usize);
-        let aborted = bytes.chunks_exact(ABORTED_BYTES).filter_map(AbortedTransaction::decode).collect();
+        let (entries, _) = bytes.as_chunks::<ABORTED_BYTES>();
+        let aborted = entries.iter().filter_map(|entry| AbortedTransaction::decode(entry)).collect();
 
         let mut bounds = Vec::new();
         let mut position = 0;

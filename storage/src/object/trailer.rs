@@ -52,7 +52,9 @@ impl Trailer {
         let (infos, _count) = rest.split_last_chunk::<4>().ok_or(damaged)?;
 
         let mut trailer = Self::default();
-        for mut info in infos.chunks_exact(BLOCK_INFO_BYTES) {
+        let (infos, _) = infos.as_chunks::<BLOCK_INFO_BYTES>();
+        for info in infos {
+            let mut info = info.as_slice();
             trailer.push(BlockInfo {
                 next_offset: Offset(info.get_i64()),
                 newest: Timestamp(info.get_i64()),

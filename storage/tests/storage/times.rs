@@ -106,7 +106,7 @@ fn age_indices(disk: &SimDisk, claimed: i64) {
             let at = 4096 + row * 32 + 24;
             bytes[at..at + 8].copy_from_slice(&claimed.to_be_bytes());
         }
-        for page in bytes.chunks_exact_mut(4096) {
+        for page in bytes.as_chunks_mut::<4096>().0 {
             let crc = crc32fast::hash(&page[..4092]).to_be_bytes();
             page[4092..].copy_from_slice(&crc);
         }

@@ -75,8 +75,8 @@ fn assembled(bytes: &[u8]) -> Vec<Vec<u8>> {
         if kind & 1 != 0 {
             let Some((given, rest)) = left.split_first_chunk::<40>() else { break };
             left = rest;
-            for (number, given) in numbers.iter_mut().zip(given.chunks_exact(8)) {
-                *number = u64::from_be_bytes(given.try_into().expect("eight bytes"));
+            for (number, given) in numbers.iter_mut().zip(given.as_chunks().0) {
+                *number = u64::from_be_bytes(*given);
             }
         }
         let length = usize::from(u16::from_be_bytes([*high, *low])).min(left.len());

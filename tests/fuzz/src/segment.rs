@@ -93,7 +93,7 @@ fn stamp_frames(bytes: &mut [u8]) {
 /// Gives each page of an index its CRC.
 fn stamp_pages(bytes: &mut Vec<u8>) {
     bytes.resize(bytes.len().next_multiple_of(BLOCK), 0);
-    for page in bytes.chunks_exact_mut(BLOCK) {
+    for page in bytes.as_chunks_mut::<BLOCK>().0 {
         let crc = crc32fast::hash(&page[..BLOCK - 4]).to_be_bytes();
         page[BLOCK - 4..].copy_from_slice(&crc);
     }

@@ -147,22 +147,20 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
     admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
 
     let partitions = wording::count(leaders, "partition");
-    let result;
-    let sentence;
-    if options.dry_run {
-        result = "planned";
-        sentence =
+    let (result, sentence) = if options.dry_run {
+        let sentence =
             format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it");
+        ("planned", sentence)
     } else if options.wait {
         wait_until_drained(&admin, id).await?;
-        result = "drained";
-        sentence =
+        let sentence =
             format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`");
+        ("drained", sentence)
     } else {
-        result = "draining";
-        sentence =
+        let sentence =
             format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped");
-    }
+        ("draining", sentence)
+    };
     output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), &sentence)
 }
 

@@ -250,9 +250,8 @@ struct Fingerprint(u64);
 impl Fingerprint {
     fn add(&mut self, bytes: &[u8]) {
         self.mix(bytes.len() as u64);
-        let words = bytes.chunks_exact(8);
-        let rest = words.remainder();
-        words.filter_map(|word| word.try_into().ok()).for_each(|word| self.mix(u64::from_le_bytes(word)));
+        let (words, rest) = bytes.as_chunks();
+        words.iter().for_each(|word| self.mix(u64::from_le_bytes(*word)));
         rest.iter().for_each(|byte| self.mix(u64::from(*byte)));
     }
 

@@ -65,10 +65,10 @@ impl World {
     /// The replicas of each partition, by host.
     fn running_replicas(&self) -> BTreeMap<PartitionId, BTreeMap<usize, RaftStatus>> {
         let mut replicas: BTreeMap<PartitionId, BTreeMap<usize, RaftStatus>> = BTreeMap::new();
-        for host in 0..self.hosts.len() {
-            let statuses = self.hosts[host].node().map(|node| node.raft_statuses()).unwrap_or_default();
+        for (index, host) in self.hosts.iter().enumerate() {
+            let statuses = host.node().map(|node| node.raft_statuses()).unwrap_or_default();
             for status in statuses.into_iter().filter(|status| !status.is_offline) {
-                replicas.entry((status.topic_id, status.partition)).or_default().insert(host, status);
+                replicas.entry((status.topic_id, status.partition)).or_default().insert(index, status);
             }
         }
         replicas

@@ -107,6 +107,6 @@ fn try_reserve(bytes: usize) -> Option<Reservation> {
 
     let free_bytes = current().free_for_buffers();
     let add = |reserved: usize| reserved.checked_add(bytes).filter(|total| *total <= free_bytes);
-    RESERVED_BYTES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
+    RESERVED_BYTES.try_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
     Some(Reservation { bytes })
 }

@@ -63,7 +63,8 @@ impl Logs {
         let mut logs = Self { remote: remote.unwrap_or_default(), ..Self::default() };
         for (answer, partitions) in answers.into_iter().zip(leaders.values()) {
             let Some((offsets, replicas)) = note_missing(answer, &mut logs.missing) else { continue };
-            let ranges = offsets.chunks_exact(2).map(|ends| ends[0].offset..ends[1].offset);
+            let (bounds, _) = offsets.as_chunks();
+            let ranges = bounds.iter().map(|[start, end]| start.offset..end.offset);
             logs.offsets.extend(partitions.iter().cloned().zip(ranges));
             for replica in replicas {
                 let key = (replica.topic, replica.partition);
