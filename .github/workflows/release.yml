@@ -33,7 +33,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # The image gets its shells and libraries from Debian.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # For buildah.
       options: --privileged
     timeout-minutes: 180
@@ -52,7 +52,6 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           tests/scripts/apt-install buildah busybox-static gh skopeo systemd
-          rustup target add aarch64-unknown-linux-gnu
       - name: Build and try the packages
         run: |
           broker/package/build --all
