@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # The installers pin packages of Debian 12.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # Tests create namespaces, mounts and cgroups, and leave killed processes for init to reap.
       options: --privileged --cgroupns host --init
       volumes:
@@ -36,20 +36,30 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
-      # Debian's Node.js is too old for some packages of the tests.
       - uses: actions/setup-node@v4
         with:
-          node-version: "20"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
+      - name: Install Python and GCC, of which Debian has older versions
+        run: |
+          tests/scripts/conda-install /opt/tools "python=$(cat .python-version)" gcc=16 gxx=16
+          echo /opt/tools/bin >> "$GITHUB_PATH"
       - name: Install what tests/run does not install itself
         run: |
           git config --global --add safe.directory '*'
           rustup toolchain install
-          tests/scripts/apt-install e2fsprogs iproute2 procps python3-venv
+          tests/scripts/apt-install e2fsprogs iproute2 procps
       - run: tests/run
       - name: Check the dependencies for security advisories
         run: target/tools/bin/cargo-deny check advisories

@@ -189,7 +189,7 @@ class Kafka(Broker):
     directory = TARGET / "kafka" / "data"
     settings: tuple[str, ...] = ()
 
-    def flushed(self) -> "Kafka":
+    def flushed(self) -> Kafka:
         """Returns the same running nodes, with a topic that they flush before each acknowledgement."""
         view = copy.copy(self)
         view.name, view.topic, view.topic_settings = FLUSHED_KAFKA, "flushed", ("flush.messages=1",)

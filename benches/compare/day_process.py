@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from brokers import DATA, HERE
 from case import Figures
 
-LIBRARY_VERSION = "2.16.1"
+LIBRARY_VERSION = "2.16.2"
 LIBRARY = DATA / f"confluent-kafka-{LIBRARY_VERSION}-{sys.implementation.cache_tag}"
 
 

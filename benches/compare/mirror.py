@@ -7,7 +7,7 @@ Both copy a topic from one node of Apache Kafka into one node of Highwater, whic
   many      as catch-up, with 1,000 partitions; the largest memory of the node, and of MirrorMaker's JVM
 
 MirrorMaker has its defaults, except that it keeps the topic's name and has one replica of its own topics. The time of a copy runs from
-its first record to its last, so the start of the JVM does not count. Needs Java 17, Maven, and disk space for --seconds of writing,
+its first record to its last, so the start of the JVM does not count. Needs Java 25, Maven, and disk space for --seconds of writing,
 twice. Prints each figure beside its goal, and exits with 1 if one misses it.
 """
 

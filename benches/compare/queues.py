@@ -2,7 +2,7 @@
 """Compares Highwater's queues with the share groups of Apache Kafka, measures push subscriptions, and prints a table.
 
 Both brokers have their defaults: Highwater flushes an acknowledgement before it confirms it, and Kafka does not. Each starts from
-an empty directory, with one node and then with three. Needs Go, Java 17, Maven and 2 GB of disk space in target.
+an empty directory, with one node and then with three. Needs Go, Java 25, Maven and 2 GB of disk space in target.
 """
 
 import argparse

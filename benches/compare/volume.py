@@ -30,7 +30,7 @@ UNLIMITED = Limits(math.inf, math.inf, 0)
 def build() -> None:
     if not (shutil.which("fusermount3") and os.path.exists("/usr/include/fuse3/fuse.h")):
         subprocess.run([ROOT / "tests/scripts/apt-install", *PACKAGES], check=True)
-    flags = ["-std=gnu2x", "-O2", "-Wall", "-Wextra", "-Werror", "-pthread"]
+    flags = ["-std=gnu23", "-O2", "-Wall", "-Wextra", "-Werror", "-pthread"]
     subprocess.run(["cc", *flags, "-o", PROGRAM, HERE / "volume.c", "-lfuse3", "-lm"], check=True)
 
 

@@ -2,12 +2,9 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def until(condition: Callable[[], T | None], seconds: float, meanwhile: Callable[[], None], interval: float = 0.1) -> T | None:
+def until[T](condition: Callable[[], T | None], seconds: float, meanwhile: Callable[[], None], interval: float = 0.1) -> T | None:
     """Returns the first true result of the condition, or `None` after the time. `meanwhile` raises if waiting has become pointless."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):

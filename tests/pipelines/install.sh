@@ -24,7 +24,7 @@ install_once() { # name, text that pins the versions, command...
 
 install_python() { install_once "$1" "$(cat "$2")" create_venv "$2"; } # name, requirements.txt with all dependencies
 create_venv() {
-  python3 -c 'import ensurepip, venv' 2> /dev/null || "$root/tests/scripts/apt-install" python3-venv
+  "$root/tests/scripts/require" python
   python3 -m venv "$2"
   "$2/bin/python3" -m pip install -q --disable-pip-version-check --no-deps --no-compile -r "$1"
 }
@@ -36,11 +36,10 @@ install_duckdb() {
 }
 
 install_jars() { # name, pom.xml
-  command -v javac > /dev/null || "$root/tests/scripts/apt-install" openjdk-17-jdk-headless
   install_once "$1" "$(cat "$2")" copy_jars "$2"
 }
 copy_jars() {
-  command -v mvn > /dev/null || "$root/tests/scripts/apt-install" maven
+  "$root/tests/scripts/require" java maven
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" \
     mvn -q -B -f "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$2"
 }

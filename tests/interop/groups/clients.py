@@ -50,7 +50,7 @@ def go(client, variant="classic", **lacks):
 
 def node(client, variant="classic", **lacks):
     home = INSTALLED / "node"
-    return Client(home / "node_modules" / ".bin" / "node", home / "member.js", client, variant, protocol=protocol(variant), **lacks)
+    return Client("node", home / "member.js", client, variant, protocol=protocol(variant), **lacks)
 
 
 def ours(variant="classic"):

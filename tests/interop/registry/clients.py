@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import os
 import select
 import subprocess
 from pathlib import Path
@@ -36,12 +37,11 @@ class Process:
         settings = {"bootstrap": nodes.cluster.address, "ca": nodes.ca, "user": name, "password": PASSWORD}
         settings["descriptors"] = str(home / "generated" / "descriptors")
 
-        node = INSTALLED / "node" / "node_modules" / ".bin" / "node"
-        program = [home / "go-clients"] if name.endswith("-go") else [node, HERE / "node" / "client.js"]
+        program = [home / "go-clients"] if name.endswith("-go") else ["node", HERE / "node" / "client.js"]
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 [*program, name, json.dumps(settings)],
-                env={"NODE_PATH": home / name / "node_modules"},
+                env=os.environ | {"NODE_PATH": str(home / name / "node_modules")},
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,

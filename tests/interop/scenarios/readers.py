@@ -35,7 +35,7 @@ CLIENTS = {
     "sarama-1.46": Client([INSTALLED / "go-watcher-sarama-1.46", "sarama"], BOTH),
     "kafka-go": Client([INSTALLED / "go-watcher", "kafka-go"], BOTH),
     "aiokafka": Client([*PYTHON, "aiokafka"], BOTH, True),
-    "kafkajs": Client([INSTALLED / "node/node_modules/.bin/node", INSTALLED / "node/watcher.js"], ["classic"]),
+    "kafkajs": Client(["node", INSTALLED / "node/watcher.js"], ["classic"]),
     "rskafka": Client([INSTALLED / "rskafka/debug/rskafka-watcher"], ["assigned"]),
     "highwater": Client([OUR_BUILD / "watcher"], [*BOTH, "consumer"], True),
 }

@@ -25,7 +25,7 @@ class Scope:
 
     name: str
     taken: set[str] = field(default_factory=set)
-    messages: list["Scope"] = field(default_factory=list)
+    messages: list[Scope] = field(default_factory=list)
     enums: list[tuple[str, list[str]]] = field(default_factory=list)
 
 

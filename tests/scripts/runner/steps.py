@@ -56,7 +56,7 @@ class Runner:
         self.process_groups: set[int] = set()
         self.is_stopping = False
 
-    def __enter__(self) -> "Runner":
+    def __enter__(self) -> Runner:
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         return self
 
@@ -79,7 +79,7 @@ class Runner:
         for thread in threads:
             thread.join()
 
-    def run_lane(self, waiting: "queue.SimpleQueue[list[Step]]") -> None:
+    def run_lane(self, waiting: queue.SimpleQueue[list[Step]]) -> None:
         while job := waiting.get():
             for step in job:
                 self.run_step(step)

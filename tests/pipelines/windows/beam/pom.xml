@@ -5,9 +5,9 @@
   <artifactId>beam</artifactId>
   <version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.beam</groupId><artifactId>beam-runners-direct-java</artifactId><version>2.76.0</version></dependency>
+    <dependency><groupId>org.apache.beam</groupId><artifactId>beam-runners-direct-java</artifactId><version>2.77.0</version></dependency>
     <dependency>
-      <groupId>org.apache.beam</groupId><artifactId>beam-sdks-java-io-kafka</artifactId><version>2.76.0</version>
+      <groupId>org.apache.beam</groupId><artifactId>beam-sdks-java-io-kafka</artifactId><version>2.77.0</version>
       <!-- The job uses neither Confluent's serializers, nor Google's login, nor Protobuf, nor transforms in other languages. -->
       <exclusions>
         <exclusion><groupId>io.confluent</groupId><artifactId>*</artifactId></exclusion>
@@ -17,7 +17,7 @@
       </exclusions>
     </dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.9.2</version></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.16</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version></dependency>
   </dependencies>
   <repositories>
     <!-- Switches off the further repository that KafkaIO names. -->
@@ -31,7 +31,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>
