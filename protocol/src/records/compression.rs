@@ -137,7 +137,11 @@ fn compress_into(
                 .block_mode(lz4_flex::frame::BlockMode::Independent)
                 .block_size(lz4_flex::frame::BlockSize::Max64KB);
             let encoder = lz4_flex::frame::FrameEncoder::with_frame_info(info, packed);
-            copy_into(&mut source, encoder).and_then(|encoder| encoder.finish().map_err(std::io::Error::from))
+            copy_into(&mut source, encoder).and_then(|mut encoder| {
+                // Without this, a frame of one block gets its size in the header, which Java's frames do not have.
+                encoder.flush()?;
+                Ok(encoder.finish()?)
+            })
         }
         Compression::Zstd => {
             let level = level.filter(|level| *level != -1).unwrap_or(3);
