@@ -12,38 +12,22 @@ use crate::wire::{BodyGenerator, Shape};
 
 const ROUNDS: u64 = 6;
 
-const DROPPED: &str =
-    "Kafka 4.0 removed it, and so did that crate; Highwater supports the lowest versions of Kafka 3.9";
-const NEW: &str = "newer than the schemas of that crate";
-
-/// What the other crate lacks of Kafka's keys: key, version, whether it lacks the response too, and why. There are no
-/// exceptions for versions that it has.
-const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
-    (ApiKey::ListOffsets, 0, true, DROPPED),
-    (ApiKey::ListOffsets, 11, true, NEW),
-    (ApiKey::OffsetCommit, 1, true, DROPPED),
-    (ApiKey::OffsetCommit, 10, false, NEW),
-    (ApiKey::OffsetFetch, 10, false, NEW),
-    (ApiKey::ApiVersions, 5, true, NEW),
-    (ApiKey::CreateTopics, 0, true, DROPPED),
-    (ApiKey::CreateTopics, 1, true, DROPPED),
-    (ApiKey::DeleteTopics, 0, true, DROPPED),
-    (ApiKey::OffsetForLeaderEpoch, 0, true, DROPPED),
-    (ApiKey::OffsetForLeaderEpoch, 1, true, DROPPED),
-    (ApiKey::WriteTxnMarkers, 0, true, DROPPED),
-    (ApiKey::WriteTxnMarkers, 2, true, NEW),
-    (ApiKey::TxnOffsetCommit, 6, true, NEW),
-    (ApiKey::DescribeAcls, 0, true, DROPPED),
-    (ApiKey::CreateAcls, 0, true, DROPPED),
-    (ApiKey::DeleteAcls, 0, true, DROPPED),
-    (ApiKey::DescribeConfigs, 0, true, DROPPED),
-    (ApiKey::AlterReplicaLogDirs, 0, true, DROPPED),
-    (ApiKey::DescribeLogDirs, 0, true, DROPPED),
-    (ApiKey::DescribeLogDirs, 5, true, NEW),
-    (ApiKey::DeleteGroups, 3, true, NEW),
-    (ApiKey::ShareFetch, 2, true, NEW),
-    (ApiKey::ShareAcknowledge, 2, true, NEW),
-    (ApiKey::DescribeShareGroupOffsets, 1, true, NEW),
+/// The versions that Kafka 4.0 removed, and the other crate with it. Highwater supports the lowest versions of Kafka 3.9.
+const MISSING_THERE: &[(ApiKey, i16)] = &[
+    (ApiKey::ListOffsets, 0),
+    (ApiKey::OffsetCommit, 1),
+    (ApiKey::CreateTopics, 0),
+    (ApiKey::CreateTopics, 1),
+    (ApiKey::DeleteTopics, 0),
+    (ApiKey::OffsetForLeaderEpoch, 0),
+    (ApiKey::OffsetForLeaderEpoch, 1),
+    (ApiKey::WriteTxnMarkers, 0),
+    (ApiKey::DescribeAcls, 0),
+    (ApiKey::CreateAcls, 0),
+    (ApiKey::DeleteAcls, 0),
+    (ApiKey::DescribeConfigs, 0),
+    (ApiKey::AlterReplicaLogDirs, 0),
+    (ApiKey::DescribeLogDirs, 0),
 ];
 
 /// A message of the other crate, with functions that hide its type.
@@ -135,14 +119,8 @@ fn both_crates_write_and_read_the_same_bytes() {
     println!("{pairs} messages and versions, {bodies} bodies agree");
     assert_eq!(wrong, Vec::<String>::new());
     assert!(pairs > 400, "{pairs} messages and versions are too few");
-    let listed: BTreeSet<_> = MISSING_THERE
-        .iter()
-        .flat_map(|(key, version, both, why)| {
-            assert!(!why.is_empty());
-            [Some((*key, *version, true)), both.then_some((*key, *version, false))]
-        })
-        .flatten()
-        .collect();
+    let listed: BTreeSet<_> =
+        MISSING_THERE.iter().flat_map(|&(key, version)| [(key, version, true), (key, version, false)]).collect();
     assert_eq!(lacking, listed, "what the other crate lacks");
 }
 
