@@ -1,6 +1,7 @@
 //! `highwater sql` up to the start of DuckDB. `tests/archive/checks` has the queries.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use highwater_tests::command::{CommandOutput, ERROR, NOT_FOUND, OK, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
@@ -64,6 +65,21 @@ fn a_failure_says_what_to_do_and_leaves_no_file() {
         assert!(done.code == code && done.stderr.contains(advice), "{arguments:?}: {} {}", done.code, done.stderr);
         assert!(files.is_empty(), "{arguments:?}: {files:?}");
     }
+}
+
+#[test]
+fn the_version_of_duckdb_is_found_after_a_coloured_warning() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "orders", "--create"], "a record\n");
+    let folder = tempfile::tempdir().unwrap();
+    let duckdb = folder.path().join("duckdb");
+    // DuckDB 2.0 prints such a warning for a deprecated setting in ~/.duckdbrc.
+    fs::write(&duckdb, "#!/bin/sh\nprintf '\\033[90mWARNING: deprecated\\n\\033[00mhighwater: v1.4.0 true\\n'\n")
+        .unwrap();
+    fs::set_permissions(&duckdb, fs::Permissions::from_mode(0o755)).unwrap();
+
+    let (done, _) = sql(&broker, &["orders", "--duckdb", duckdb.to_str().unwrap()]);
+    assert!(done.stderr.contains("is DuckDB v1.4.0, and this command needs 1.5"), "{}", done.stderr);
 }
 
 #[test]

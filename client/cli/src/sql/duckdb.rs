@@ -13,11 +13,12 @@ use super::in_thread;
 use crate::failure::Failure;
 use crate::output;
 
-/// The oldest release that the script is tested with.
+/// The oldest release that the script is known to work with.
 const OLDEST: (u32, u32) = (1, 5);
 const INSTALL: &str = "install it with `pipx install duckdb-cli`, or as https://duckdb.org/install says; --duckdb names one \
                        that is not on the PATH";
-/// Comes before the facts, because the user's ~/.duckdbrc may print something, too.
+/// Comes before the facts, because the user's ~/.duckdbrc may print something, too. So may a warning,
+/// whose colour code ends on the same line.
 const MARK: &str = "highwater:";
 const FACTS: &str = "version(), current_setting('autoinstall_known_extensions'), \
                      (SELECT string_agg(extension_name, ' ') FROM duckdb_extensions() WHERE installed OR loaded)";
@@ -39,7 +40,8 @@ impl DuckDb {
         let printed = query(program, &format!("SELECT concat_ws(' ', '{MARK}', {FACTS})")).await?;
         let printed =
             printed.map_err(|why| Failure::error(format!("{name} does not work: {why}\nIf it is old, {INSTALL}")))?;
-        let mut facts = printed.split_whitespace().skip_while(|word| *word != MARK).skip(1).map(str::to_owned);
+        let (_, facts) = printed.rsplit_once(MARK).unwrap_or_default();
+        let mut facts = facts.split_whitespace().map(str::to_owned);
         let version = facts.next().unwrap_or_default();
         let mut numbers = version.trim_start_matches('v').split('.').map(|number| number.parse().ok());
         match numbers.next().flatten().zip(numbers.next().flatten()) {
