@@ -87,6 +87,8 @@ impl Tally {
             // Java checks a default before it knows the fields of a record that contains it, or a type that is defined later.
             if parsed.is_ok() && (error.contains("fields not set yet") || error.contains("UnresolvedSchema")) {
                 self.count("valid default that Java cannot check");
+            } else if parsed.is_ok() && error.contains("MUST be a primitive type") {
+                self.count("name of a type in an object, which only older versions of Java accept");
             } else {
                 self.expect("invalid schema", parsed.is_err().then_some(error), Some(error));
             }
