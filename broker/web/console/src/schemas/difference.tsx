@@ -28,7 +28,7 @@ function aligned(old: string[], now: string[]): Line[] {
     }
   }
   const lines: Line[] = [];
-  for (let i = 0, j = 0; i < old.length || j < now.length; ) {
+  for (let i = 0, j = 0; i < old.length || j < now.length;) {
     if (old[i] === now[j]) {
       lines.push(`  ${old[i++]}`);
       j++;
