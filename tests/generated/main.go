@@ -139,6 +139,10 @@ func (all manifests) printPod(name string) {
 		if source := variable.ValueFrom; source != nil && source.ConfigMapKeyRef != nil {
 			require(all.nodes != nil && all.nodes.Name == source.ConfigMapKeyRef.Name, "the list of nodes exists")
 			value = all.nodes.Data[source.ConfigMapKeyRef.Key]
+		} else if source != nil && source.ResourceFieldRef != nil {
+			field := source.ResourceFieldRef
+			require(field.Resource == "requests.memory" && field.Divisor.Value() == 1, "the resource is the requested memory in bytes")
+			value = fmt.Sprint(container.Resources.Requests.Memory().Value())
 		} else if source != nil {
 			require(variable.ValueFrom.FieldRef.FieldPath == "metadata.name", "the field is the name of the pod")
 			value = name
