@@ -1,12 +1,12 @@
 <project>
-  <!-- Nessie's server in one jar. -->
+  <!-- Nessie's server in one jar. Later versions do not publish that jar for Maven. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>highwater.pipelines</groupId>
   <artifactId>nessie</artifactId>
   <version>1</version>
   <dependencies>
     <dependency>
-      <groupId>org.projectnessie.nessie</groupId><artifactId>nessie-quarkus</artifactId><version>0.110.1</version><classifier>runner</classifier>
+      <groupId>org.projectnessie.nessie</groupId><artifactId>nessie-quarkus</artifactId><version>0.99.0</version><classifier>runner</classifier>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>
