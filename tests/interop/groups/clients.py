@@ -77,8 +77,7 @@ CLIENTS = {
     "kafka-python": python("kafka-python", growth="late"),
     "aiokafka": python("aiokafka", growth="late"),
     "franz-go": go("franz-go"),
-    # Its static members leave without their instance id, which brokers reject (InstanceId can't be null), Apache Kafka as well.
-    "franz-go consumer": go("franz-go", "consumer", static=False),
+    "franz-go consumer": go("franz-go", "consumer"),
     "sarama": go("sarama", growth="late"),
     "sarama cooperative": go("sarama", "cooperative", growth="late"),
     # kafka-go and KafkaJS have no static members.
