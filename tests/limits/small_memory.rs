@@ -833,7 +833,10 @@ fn settings_are_described_as_far_as_they_fit() {
 #[ignore = "needs root"]
 fn the_console_lists_many_partitions_only_if_memory_is_free() {
     let node = start();
-    node.create_topic("wide", 4200, &[]);
+    // On a busy host, one request for all 4,200 partitions would time out.
+    for number in 0..21 {
+        node.create_topic(&format!("wide-{number}"), 200, &[]);
+    }
     let caller = node.caller();
     assert_eq!(caller.get("/console/api/topics").status, 200);
 
