@@ -152,6 +152,11 @@ impl World {
             self.pass(self.now_us + SECOND)?;
         }
         self.settle_queues()?;
+        // A node that has just recovered may be taking its leaderships back.
+        let until = self.now_us + TIMEOUT_US;
+        while self.now_us < until && !self.all_places().into_iter().all(|place| self.is_served(place)) {
+            self.pass(self.now_us + SECOND)?;
+        }
         let mut log_starts = BTreeMap::new();
         for place in self.all_places() {
             log_starts.extend(self.settle_one(place)?.map(|start| (place, start)));
@@ -223,6 +228,11 @@ impl World {
             Some((host, place)) => Err(Violation(format!("{place:?} on host {host} is offline {after}"))),
             None => Ok(()),
         }
+    }
+
+    fn is_served(&mut self, place: PartitionId) -> bool {
+        let leader = self.leader(place).and_then(|host| self.hosts[host].node());
+        leader.and_then(|node| node.partition(place.0, place.1)).is_some_and(|one| one.serving().is_some())
     }
 
     /// Checks that the log has every acknowledged record and is the same on all nodes. Returns the log start, unless
