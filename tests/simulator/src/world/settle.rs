@@ -231,8 +231,10 @@ impl World {
     }
 
     fn is_served(&mut self, place: PartitionId) -> bool {
-        let leader = self.leader(place).and_then(|host| self.hosts[host].node());
-        leader.and_then(|node| node.partition(place.0, place.1)).is_some_and(|one| one.serving().is_some())
+        let Some(leader) = self.leader(place) else { return false };
+        let Some(node) = self.hosts[leader].node() else { return false };
+        let Some(partition) = node.partition(place.0, place.1) else { return false };
+        partition.serving().is_some()
     }
 
     /// Checks that the log has every acknowledged record and is the same on all nodes. Returns the log start, unless
