@@ -69,24 +69,24 @@ fn an_upgrade_that_is_finished_says_so() {
     assert_eq!(
         rows(&status),
         [
-            "highwater.version is at level 16; the upgrade is finished",
+            "highwater.version is at level 17; the upgrade is finished",
             "transaction.version is at level 2",
             "share.version is at level 2",
             "BROKER SUPPORTED RELEASE STATE",
-            concat!("1 1-16 ", env!("CARGO_PKG_VERSION"), " alive")
+            concat!("1 1-17 ", env!("CARGO_PKG_VERSION"), " alive")
         ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);
-    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 16, "release": env!("CARGO_PKG_VERSION") }]);
+    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 17, "release": env!("CARGO_PKG_VERSION") }]);
     let transactions = json!({ "level": 2, "highest": 2 });
     let expected = json!({
-        "level": 16, "highest": 16, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
+        "level": 17, "highest": 17, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
         "share_version": { "level": 2, "highest": 2 },
     });
     assert_eq!(object, expected);
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
     let unchanged = json!({
-        "level": 16, "was": 16, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
+        "level": 17, "was": 17, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
     });
     assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }

@@ -133,7 +133,7 @@ fn data_of_the_first_release_is_complete() {
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
     assert!(status().contains(r#""level":1,"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":16,"#), "{}", status());
+    assert!(status().contains(r#""level":17,"#), "{}", status());
     assert!(run(&process, &["cluster", "upgrade", "status"]).contains("share.version is at level 2"));
     run(&process, &["user", "create", "orders"]);
 }

@@ -37,7 +37,7 @@ fn the_keys_and_versions_are_those_of_kafka() {
         // Level 0 was not read by older clients (KAFKA-17011).
         let expected = vec![
             ("group.version", 0, 1),
-            ("highwater.version", 1, 16),
+            ("highwater.version", 1, 17),
             ("share.version", 0, 2),
             ("transaction.version", 0, 2),
         ];
@@ -45,7 +45,7 @@ fn the_keys_and_versions_are_those_of_kafka() {
         assert_eq!(supported.collect::<Vec<_>>(), expected, "in version {version}");
         let finalized = answer.finalized_features.iter().map(|of| (of.name.as_str(), of.max_version_level));
         let expected =
-            vec![("group.version", 1), ("highwater.version", 16), ("share.version", 2), ("transaction.version", 2)];
+            vec![("group.version", 1), ("highwater.version", 17), ("share.version", 2), ("transaction.version", 2)];
         let expected = if version >= 3 { expected } else { Vec::new() };
         assert_eq!(finalized.collect::<Vec<_>>(), expected, "in version {version}");
     }

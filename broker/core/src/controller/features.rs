@@ -58,12 +58,14 @@ const TEAMS_LEVEL: i16 = 15;
 /// The level from which on logins of browsers are renewed, and mirrors log in with tokens. Older releases would skip the renewals, and
 /// could not connect such a mirror.
 const PROVIDER_TOKENS_LEVEL: i16 = 16;
+/// The newest level of this release.
+const HIGHEST_LEVEL: i16 = 17;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=PROVIDER_TOKENS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=HIGHEST_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
