@@ -1,7 +1,6 @@
 //! Takes orders from a queue, a hundred at a time, until Ctrl-C or SIGTERM. Start as many as you like:
 //!
 //! ```text
-//! highwater group alter receipts --set share.auto.offset.reset=earliest --dead-letter dlq.orders
 //! cargo run -p highwater-client --features json --example worker -- localhost:9092
 //! ```
 

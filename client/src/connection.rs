@@ -283,6 +283,11 @@ impl Connection {
         highest.map_err(|why| Error::new(Kind::Protocol, format!("{}: {}: {why}", self.address, key.name())))
     }
 
+    /// Whether the broker knows `AcknowledgeType::GiveBack`, which came in the same release as this key.
+    pub(crate) fn takes_records_back(&self) -> bool {
+        self.version(ApiKey::DescribeFailedRecords).is_ok()
+    }
+
     /// Sends a request and waits for its response.
     pub(crate) async fn call<R: Request>(&self, request: &R) -> Result<R::Response> {
         let version = self.version(R::KEY)?;

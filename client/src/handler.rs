@@ -30,7 +30,7 @@ pub struct WorkError {
 }
 
 impl WorkError {
-    /// Says that no attempt will succeed. In a share group, the record becomes a dead letter, if the group has them. A
+    /// Says that no attempt will succeed. In a share group, the record becomes a dead letter. A
     /// consumer group skips it. Both log the reason.
     pub fn reject(reason: impl Into<AnyError>) -> Self {
         Self { reason: reason.into(), is_rejection: true }

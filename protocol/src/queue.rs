@@ -12,13 +12,18 @@ pub enum AcknowledgeType {
     Accept = 1,
     /// Deliver the record again.
     Release = 2,
-    /// Do not deliver the record again. It becomes a dead letter, if the group has them.
+    /// Do not deliver the record again. It becomes a dead letter.
     Reject = 3,
     /// Keep the lock for longer.
     Renew = 4,
     /// Deliver a finished record once more, with all its attempts. Only SettleRecords has this. In place of a lock, it
     /// may have the four bytes of a leader epoch in which the record had its offset.
     Resend = 100,
+    /// The record was not attempted: deliver it again at once, and count no attempt. Only Highwater has this, in the
+    /// releases that have DescribeFailedRecords.
+    GiveBack = 101,
+    /// Forget the failed records from an offset up to a last one. Only SettleRecords has this.
+    Discard = 102,
 }
 
 impl AcknowledgeType {
@@ -29,7 +34,16 @@ impl AcknowledgeType {
 
     /// Finds a type by its number.
     pub fn from_number(number: i8) -> Option<Self> {
-        let all = [Self::Gap, Self::Accept, Self::Release, Self::Reject, Self::Renew, Self::Resend];
+        let all = [
+            Self::Gap,
+            Self::Accept,
+            Self::Release,
+            Self::Reject,
+            Self::Renew,
+            Self::Resend,
+            Self::GiveBack,
+            Self::Discard,
+        ];
         all.into_iter().find(|kind| kind.number() == number)
     }
 }

@@ -6,7 +6,7 @@ use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 
-use crate::queues::reject;
+use crate::queues::{fail_over_http, reject};
 use crate::restore::{Bucket, fails, id_of, object, run};
 use crate::security::WITH_ACLS;
 
@@ -105,6 +105,23 @@ fn dead_letters_have_the_rights_of_who_set_them_up() {
     run(&broker, "acl allow ann read topic:jobs", "");
     wait::until("it is written", DEADLINE, || broker.consumed(&["dlq.jobs", "-f", "%v"]) == "secret");
     assert!(run(&broker, "user delete ann --yes", "").stderr.contains("dead letters that ann has set up"));
+}
+
+#[test]
+fn failed_records_are_shown_and_discarded_only_with_permissions() {
+    let broker = shared_broker();
+    run(&broker, "produce jobs --create", "secret\n");
+    fail_over_http(&broker, "workers", 1, "reject");
+    assert!(as_ann(&broker, ERROR, "dead-letter list workers").stderr.contains("workers"));
+
+    run(&broker, "acl allow ann describe group:workers topic:jobs", "");
+    let letter = as_ann(&broker, OK, "dead-letter list workers --json").objects().remove(0);
+    assert!(letter["letter"] == "jobs:0:0" && letter["reason"] == "" && letter["copy"].is_null(), "{letter}");
+    as_ann(&broker, ERROR, "dead-letter discard workers --yes");
+
+    run(&broker, "acl allow ann consume group:workers topic:jobs", "");
+    as_ann(&broker, OK, "dead-letter discard workers --yes");
+    assert!(!warns(&broker, "dead letter"));
 }
 
 #[test]

@@ -175,6 +175,59 @@ fn letters_are_sent_again_once_and_only_to_their_group() {
     broker.fails(NOT_FOUND, &["dead-letter", "resend", "workers", "0:9"]);
 }
 
+/// Takes records of `jobs` over HTTP, and gives each of them an outcome with a reason.
+pub(crate) fn fail_over_http(broker: &TestNode, group: &str, count: usize, outcome: &str) {
+    let http = Caller::new(broker.process.http());
+    let wanted = json!({ "topics": ["jobs"], "max": count, "wait_ms": 20_000 });
+    let received = http.post(&format!("/v1/queues/{group}/receive"), &wanted.to_string()).json(200);
+    let records = received["records"].as_array().expect("records");
+    assert_eq!(records.len(), count);
+    let items: Vec<Value> =
+        records.iter().map(|record| json!({ "receipt": record["receipt"], "reason": "down" })).collect();
+    http.post(&format!("/v1/queues/{group}/settle"), &json!({ outcome: items }).to_string()).json(200);
+}
+
+fn names(broker: &TestNode) -> Vec<String> {
+    letters(broker, &[]).iter().map(|letter| letter["letter"].as_str().expect("a name").to_owned()).collect()
+}
+
+fn health(broker: &TestNode) -> String {
+    broker.ok(&["cluster", "health"], "").stderr
+}
+
+/// A queue without a dead-letter topic dropped the jobs that had no attempts left, while health said `healthy`.
+#[test]
+fn failed_records_are_listed_reported_and_resent_without_any_set_up() {
+    let mut broker = broker_with("a\nb\nc\nd\ne\n");
+    let settings = ["--set", "share.retry.backoff.ms=0", "--set", "share.delivery.count.limit=2"];
+    broker.ok(&[&["group", "alter", "workers"][..], &settings].concat(), "");
+    (0..2).for_each(|_| fail_over_http(&broker, "workers", 1, "retry"));
+    reject(&broker, 3, 4);
+    assert_eq!(work(&broker, "workers", &["-e"]), "e");
+
+    broker.restart_with(&[]);
+    let first = letters(&broker, &[]).remove(0);
+    assert_eq!(
+        [&first["letter"], &first["attempts"], &first["reason"], &first["copy"]["value"]],
+        [&json!("jobs:0:0"), &json!(2), &json!("no attempts left: released: down"), &json!("a")]
+    );
+    assert!(health(&broker).contains("group workers has 4 dead letters"), "{}", health(&broker));
+
+    broker.ok(&["dead-letter", "resend", "workers", "jobs:0:2"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "c");
+    broker.fails(NOT_FOUND, &["dead-letter", "resend", "workers", "0:2"]);
+    assert!(broker.fails(USAGE, &["dead-letter", "discard", "workers"]).contains("--yes"));
+    broker.ok(&["dead-letter", "discard", "workers", "0:1", "--yes"], "");
+    broker.ok(&["group", "reset", "workers", "--all-topics", "--to", "end", "--yes"], "");
+    assert_eq!(names(&broker), ["jobs:0:0", "jobs:0:3"]);
+
+    broker.ok(&["topic", "trim", "jobs", "--offset", "1", "--yes"], "");
+    assert_eq!(names(&broker), ["jobs:0:3"]);
+    broker.ok(&["dead-letter", "resend", "workers"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "d");
+    assert_eq!((names(&broker).len(), health(&broker).contains("dead letter")), (0, false));
+}
+
 #[test]
 fn a_copy_is_produced_only_on_request_and_only_to_a_topic_of_the_group() {
     let broker = with_dead_letters("a\n");

@@ -177,6 +177,7 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
     run(&old, "produce jobs --delay 1h", "later\n");
     run(&old, "produce jobs", "after\n");
     assert_eq!(run(&old, "consume jobs --share workers -o start -n 2 -f %v,", "").text(), "done,after,");
+    crate::queues::fail_over_http(&old, "failing", 1, "reject");
     let (schema_id, _) = Caller::new(old.process.http()).register("plain-value", &order("id"));
     run(&old, "quota set user:billing produce=1MiB", "");
     run(&old, "cluster config --set log.retention.ms=5d", "");
@@ -213,6 +214,7 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
         "after,",
         "it follows the delayed one"
     );
+    assert_eq!(run(&new, "dead-letter list failing --json", "").objects()[0]["letter"], "jobs:0:0");
 
     let registry = Caller::new(new.process.http());
     assert_eq!(registry.register("plain-value", &order("id")), (schema_id, 1));

@@ -118,6 +118,9 @@ fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
         "{partition}"
     );
 
+    let is_listed = || fixture.run(OK, &["dead-letter", "list", "billing"]).text().contains("keeps retrying");
+    wait::until("it is listed without a topic", DEADLINE, is_listed);
+
     fixture.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
     let has_dead_letter = || fixture.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
     wait::until("the letter is written", DEADLINE, has_dead_letter);

@@ -86,6 +86,15 @@ fn depth_and_last_attempts_hold_across_leaders() {
     let settings = &[("offsets.topic.num.partitions", "1")];
     let cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
     cluster.operate(&["topic", "create", "jobs", "-p", "3", "-r", "1"]);
+    cluster.operate(&[
+        "group",
+        "alter",
+        "g",
+        "--set",
+        "share.retry.backoff.ms=0",
+        "--set",
+        "share.delivery.count.limit=5",
+    ]);
     cluster.wait_until_healthy(DEADLINE);
     let http = Caller::new(cluster.process(0).http());
     write(&http, "jobs", 0..30);
@@ -106,4 +115,5 @@ fn depth_and_last_attempts_hold_across_leaders() {
         http.get("/v1/queues/g").json(200)["depth"] == 0
     });
     assert_eq!(done, (1..30).collect());
+    assert!(cluster.operate(&["dead-letter", "list", "g"]).contains("jobs:0:0"));
 }

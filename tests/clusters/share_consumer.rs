@@ -1,6 +1,6 @@
 //! The client's share consumer and workers in a cluster that loses nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::{Client, ConsumerRecord, Record, StartFrom, WorkError};
@@ -48,9 +48,8 @@ async fn every_record_is_finished_although_a_leader_and_the_coordinator_are_kill
             let ids = records.iter().map(|one| (one.record.partition, one.record.offset));
             confirmed.extend(ids.filter(|(number, _)| *number == partition.partition));
         }
-        let is_done =
-            |offsets: Vec<highwater_client::admin::ShareGroupOffset>| offsets.iter().all(|one| one.lag == Some(0));
-        records.is_empty() && client.admin().share_group_offsets("workers").await.is_ok_and(is_done)
+        let is_done = |depths: BTreeMap<_, Option<i64>>| depths.values().all(|depth| *depth == Some(0));
+        records.is_empty() && client.admin().queue_depths("workers").await.is_ok_and(is_done)
     })
     .await;
 

@@ -49,7 +49,8 @@ export function testQueues(node) {
       if (IS_LONG) await inspect(page, "share-group");
 
       await tab(page, "Dead letters");
-      await change(page, "Turn on dead letters", { Topic: "dlq.photos" });
+      await change(page, "Add a dead-letter topic", { Topic: "dlq.photos" });
+      await see(page, "In topic");
       await see(page, "No dead letters wait");
       await tab(page, "Settings");
       await change(page, "Edit share.record.lock.duration.ms", { Value: "45s" });

@@ -15,6 +15,7 @@ const GROUP: &str = "workers";
 /// Locks and heartbeats may be short.
 const SETTINGS: &[(&str, &str)] = &[
     ("offsets.topic.num.partitions", "1"),
+    ("transaction.state.log.num.partitions", "1"),
     ("group.share.min.record.lock.duration.ms", "1000"),
     ("group.share.min.heartbeat.interval.ms", "100"),
     ("group.share.heartbeat.interval.ms", "100"),
@@ -33,7 +34,7 @@ impl SharedTopic {
         let node = TestNode::start(SETTINGS);
         let client = node.client().await;
         client.admin().create_topic(NewTopic::new(TOPIC).partitions(1), false).await.expect("is created");
-        let settings = settings.iter().chain(&[("share.auto.offset.reset", "earliest")]);
+        let settings = settings.iter().chain(&[("share.retry.backoff.ms", "0")]);
         let changes: Vec<_> =
             settings.map(|(name, value)| ConfigChange::Set((*name).to_owned(), (*value).to_owned())).collect();
         client.admin().alter_group_configs(GROUP, &changes, false).await.expect("valid settings");
@@ -105,6 +106,35 @@ async fn only_accepted_and_rejected_records_are_finished() {
     // Offset 1 never had an acknowledgement. It also survives a consumer that is dropped.
     assert_eq!(offsets(&take(&mut fixture.consumer().await, 1).await), [1].into());
     assert_eq!(offsets(&take(&mut fixture.consumer().await, 1).await), [1].into());
+}
+
+/// A worker that stopped could only release the records that it had not touched, which used up their attempts.
+#[tokio::test]
+async fn a_record_that_is_given_back_or_was_never_polled_keeps_its_attempts() {
+    let fixture = SharedTopic::new(3, &[]).await;
+    let builder = fixture.client.share_consumer(GROUP).topic(TOPIC).acquire_mode(AcquireMode::BatchOptimized);
+    let mut consumer = builder.build().await.expect("joins");
+    let records = take(&mut consumer, 2).await;
+    consumer.give_back(&records[0]);
+    consumer.release(&records[1]);
+    consumer.close().await.expect("closes");
+
+    let mut again = deliveries(&take(&mut fixture.consumer().await, 3).await);
+    again.sort_unstable();
+    assert_eq!(again, [(0, 1), (1, 2), (2, 1)]);
+}
+
+/// A new group of this client skipped the jobs that were already there, and got those of aborted transactions.
+#[tokio::test]
+async fn a_new_group_gets_the_committed_records_from_the_first_one() {
+    let fixture = SharedTopic::new(1, &[]).await;
+    let mut producer = fixture.client.producer().transactional("payer").build().await.expect("builds");
+    let transaction = producer.begin().await.expect("begins");
+    transaction.send(Record::new(TOPIC).value("rolled back")).await.expect("is written");
+    transaction.abort().await.expect("aborts");
+    let last = fixture.client.producer().build().send(Record::new(TOPIC).value("paid")).await.expect("is written");
+
+    assert_eq!(offsets(&take(&mut fixture.consumer().await, 2).await), [0, last.offset].into());
 }
 
 #[tokio::test]

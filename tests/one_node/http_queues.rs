@@ -21,8 +21,13 @@ const SETTLE: &str = "/v1/queues/billing/settle";
 const WAITING: &str = r#"{"topics":["t"],"max":10,"wait_ms":20000}"#;
 const SETTINGS: [(&str, &str); 2] = [("cluster.topics", "t:1:1,other:3:1"), ("offsets.topic.num.partitions", "1")];
 
+/// Starts a node whose group `billing` has five attempts, and no back-off between them.
 fn start(settings: &[(&str, &str)]) -> TestNode {
-    TestNode::start(&[&SETTINGS, settings].concat())
+    let node = TestNode::start(&[&SETTINGS, settings].concat());
+    for (name, value) in [("share.retry.backoff.ms", "0"), ("share.delivery.count.limit", "5")] {
+        calls::set_group_config(&mut node.connect(), "billing", name, value).expect("answers").expect("sets");
+    }
+    node
 }
 
 fn records(answer: Value) -> Vec<Value> {
@@ -83,6 +88,23 @@ fn a_record_comes_until_it_is_done_or_rejected() {
     assert!(started.elapsed() >= Duration::from_millis(290), "{:?}", started.elapsed());
     assert_eq!(http.post(SETTLE, "{}").json(200), json!({ "results": [] }));
     assert_eq!(records(http.post("/v1/queues/shipping/receive", WAITING).json(200)).len(), 5);
+}
+
+/// Workers answered `retry` while their service was down for ten seconds. The records came again at once, used up their
+/// attempts, and were dropped.
+#[test]
+fn a_retry_backs_off_by_default_and_stays_in_the_depth() {
+    let node = TestNode::start(&SETTINGS);
+    let http = node.caller();
+    http.post(WRITE, r#"[{"key":"a"},{"key":"b"}]"#).json(200);
+    let [a, b] = <[Value; 2]>::try_from(receive(&http, WAITING)).expect("two records");
+
+    let started = Instant::now();
+    let retries = json!({ "retry": [a["receipt"], { "receipt": b["receipt"], "delay_ms": 3_600_000 }] });
+    http.post(SETTLE, &retries.to_string()).json(200);
+    assert_eq!(http.get("/v1/queues/billing").json(200)["depth"], 2);
+    assert_eq!(summary(&receive(&http, WAITING)), "a2");
+    assert!(started.elapsed() >= Duration::from_millis(1900), "{:?}", started.elapsed());
 }
 
 #[test]

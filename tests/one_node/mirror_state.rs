@@ -197,6 +197,9 @@ async fn a_share_group_starts_at_its_first_delayed_record() {
     source.write("jobs --delay 1h", 1);
     source.write("jobs", 2);
     source.run("consume jobs --share workers -n 4");
+    let received = source.http.post("/v1/queues/failing/receive", r#"{"topics":["jobs"],"wait_ms":20000}"#).json(200);
+    let rejection = json!({ "reject": [received["records"][0]["receipt"]] });
+    source.http.post("/v1/queues/failing/settle", &rejection.to_string()).json(200);
     let endpoint = std::net::TcpListener::bind(any_port()).expect("a port");
     source.run(&format!(
         "subscription create hook --topic jobs --url http://{}/",
@@ -206,6 +209,8 @@ async fn a_share_group_starts_at_its_first_delayed_record() {
     target.run(&format!("mirror create old --source {}", source.address()));
     let start = async || target.admin.share_group_offsets("workers").await.ok()?.first()?.start;
     until_async("the queue starts at the delayed record", DEADLINE, async || start().await == Some(2)).await;
+    let has_failure = async || target.admin.failed_records("failing").await.is_ok_and(|failed| failed.len() == 1);
+    until_async("the failed record is copied", DEADLINE, has_failure).await;
     target.wait_for_finding("subscription hook is not copied").await;
     let groups = target.admin.list_groups().await.expect("it answers");
     assert!(groups.iter().all(|group| group.group != "hook"), "a subscription here needs that name");

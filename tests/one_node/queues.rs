@@ -25,6 +25,8 @@ const LETTERS: &str = "dlq.jobs";
 const CONSENT: (&str, &str) = ("errors.deadletterqueue.group.enable", "true");
 const GROUP: &str = "workers";
 const VERSION: i16 = 2;
+/// The retries of a group that Kafka's clients create.
+const AS_IN_KAFKA: [(&str, &str); 2] = [("share.retry.backoff.ms", "0"), ("share.delivery.count.limit", "5")];
 
 /// A node with a topic of one partition, and a group that reads it from the start.
 struct TopicWithQueue {
@@ -47,7 +49,7 @@ impl TopicWithQueue {
         let node = TestNode::start(&settings);
         let mut wire = node.connect();
         node.create_topic(TOPIC, 1, of_topic);
-        for (name, value) in of_group {
+        for (name, value) in AS_IN_KAFKA.iter().chain(of_group) {
             calls::set_group_config(&mut wire, GROUP, name, value).expect("answers").expect("sets");
         }
         let topic_id = calls::metadata(&mut wire, Some(&[TOPIC])).expect("answers")[0].topic_id;
@@ -401,8 +403,10 @@ fn a_reset_keeps_delayed_records_and_names_the_epoch_of_its_offsets() {
         topic_name: TOPIC.to_owned(),
         partitions,
     }];
-    let reset =
-        fixture.wire.call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics }, 0).expect("answers");
+    let reset = fixture
+        .wire
+        .call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics, ..Default::default() }, 0)
+        .expect("answers");
     assert_eq!(reset.error_code, 0);
 
     // Without the epoch, the records that follow a recovery of the partition would be skipped.

@@ -41,6 +41,7 @@ pub(crate) fn heartbeat(wire: &mut Wire, member_epoch: i32) -> ShareGroupHeartbe
         member_epoch,
         rack_id: None,
         subscribed_topic_names: (member_epoch == 0).then(|| vec![TOPIC.to_owned()]),
+        is_from_highwater: false,
     };
     wire.call(&request, 1).expect("answers")
 }
@@ -48,7 +49,8 @@ pub(crate) fn heartbeat(wire: &mut Wire, member_epoch: i32) -> ShareGroupHeartbe
 pub(crate) fn reset(wire: &mut Wire, group: &str, start_offset: i64) -> ErrorCode {
     let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset }];
     let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: TOPIC.to_owned(), partitions }];
-    let response = wire.call(&AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics }, 0);
+    let response =
+        wire.call(&AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics, ..Default::default() }, 0);
     ErrorCode::from_number(response.expect("answers").error_code)
 }
 

@@ -246,6 +246,9 @@ fn records<A: Ask>() -> Vec<Question<A>> {
         about("delayed", ApiKey::DescribeLags, &[DESCRIBE_GROUP], |to, at| {
             to.ask(&DescribeLagsRequest { share_group: at.group.clone(), ..Default::default() });
         }),
+        question(ApiKey::DescribeFailedRecords, &[DESCRIBE_GROUP], |to, at| {
+            to.ask(&DescribeFailedRecordsRequest { group_id: at.group.clone(), max_bytes: 0 });
+        }),
         question(ApiKey::OffsetForLeaderEpoch, &[DESCRIBE_TOPIC], |to, at| to.ask(&offset_for_leader_epoch(at))),
         question(ApiKey::InitProducerId, &[need!(CLUSTER_WIDE, IdempotentWrite Cluster, Write Topic)], |to, _| {
             to.ask(&InitProducerIdRequest { transactional_id: None, ..Default::default() });
@@ -413,7 +416,7 @@ fn groups<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::AlterShareGroupOffsets, &[READ_GROUP, READ_TOPIC], |to, at| {
             let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 }];
             let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: at.topic.clone(), partitions }];
-            to.ask(&AlterShareGroupOffsetsRequest { group_id: share_group(at), topics });
+            to.ask(&AlterShareGroupOffsetsRequest { group_id: share_group(at), topics, ..Default::default() });
         }),
         // The previous question has created the group.
         question(ApiKey::DeleteShareGroupOffsets, &[need!(GROUP, Delete Group), READ_TOPIC], |to, at| {

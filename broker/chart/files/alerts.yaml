@@ -273,8 +273,8 @@ groups:
           (highwater_queue_dropped_total{job="<job>"} unless highwater_queue_dropped_total{job="<job>"} offset 15m) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.group }} has dropped records of {{ $labels.topic }}: {{ $labels.reason }}"
-          description: "They were neither done nor dead letters. Turn on dead letters, or raise the retention of the topic."
+          summary: "{{ $labels.group }} has given up records of {{ $labels.topic }}: {{ $labels.reason }}"
+          description: "Run `highwater dead-letter list`, and resend them before retention deletes them. If the reason is retention, raise it."
       - alert: HighwaterRegistryAlmostFull
         expr: max by (job) (highwater_registry_bytes{job="<job>"} / highwater_registry_max_bytes{job="<job>"}) > 0.8
         labels: { severity: warning }

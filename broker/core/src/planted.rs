@@ -33,6 +33,7 @@ highwater_protocol::plantable! {
     LateSaveConfirmsAll: "the answer to an earlier save of a queue confirms later changes, too",
     QueueBeginsUnsaved: "a queue hands out records before the coordinator has stored where it begins",
     QueueIgnoresLostRecords: "a queue takes the records that replaced lost ones for finished",
+    FailedRecordsUnsaved: "a save leaves out the records that the queue has given up",
     QueueDeliversEarly: "a queue hands out a delayed record before its time",
     OvertakenSaveCounts: "a coordinator stores a save of a queue after a later one of the same leader",
     OldLeaderSaves: "a coordinator stores a save of a queue after a later leader has loaded it",

@@ -21,7 +21,7 @@ use super::topics::missing_result;
 use super::{Admin, CommittedOffset, GroupDescription, GroupListing, MemberDescription};
 use crate::cluster::Needs;
 use crate::denial::denied_name;
-use crate::error::{Result, check_code};
+use crate::error::{Kind, Result, check_code};
 
 /// The type and the protocol type of a share group.
 const SHARE: &str = "share";
@@ -115,11 +115,38 @@ impl Admin {
     /// Returns how many records wait for their time, by topic and partition. They are no lag. A record counts once the
     /// group has come to it, and partitions without any are left out. Only Highwater has delayed records.
     pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<(String, i32), i64>> {
-        let request = DescribeLagsRequest { share_group: group.to_owned(), offsets: Vec::new() };
+        let request = DescribeLagsRequest { share_group: group.to_owned(), ..Default::default() };
         let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
         let result = (response.error_code, response.error_message.as_deref());
         self.check_share_code(result, "counting the delayed records of", group, "", Operation::Describe)?;
         Ok(response.delayed.into_iter().map(|delayed| ((delayed.topic, delayed.partition), delayed.records)).collect())
+    }
+
+    /// Returns how many records a share group has yet to finish, by topic and partition: its lag, and the records that are
+    /// backing off after a failed attempt. The number is `None` if the partition's leader does not say.
+    pub async fn queue_depths(&self, group: &str) -> Result<BTreeMap<(String, i32), Option<i64>>> {
+        let mut depths = BTreeMap::new();
+        let request = DescribeLagsRequest { share_group: group.to_owned(), wants_depths: true, ..Default::default() };
+        match self.call_coordinator(group, &request, |response| Some(response.error_code)).await {
+            Ok((_, response)) => {
+                let result = (response.error_code, response.error_message.as_deref());
+                self.check_share_code(result, "counting the records of", group, "", Operation::Describe)?;
+                for depth in response.depths {
+                    depths.insert((depth.topic, depth.partition), (depth.records >= 0).then_some(depth.records));
+                }
+            }
+            Err(error) if error.kind() == Kind::Protocol => {}
+            Err(error) => return Err(error),
+        }
+
+        // Apache Kafka and older releases report only the lag.
+        if depths.is_empty() {
+            for queue in self.share_group_offsets(group).await? {
+                let depth = if queue.start.is_some() { queue.lag } else { Some(0) };
+                depths.insert((queue.topic, queue.partition), depth);
+            }
+        }
+        Ok(depths)
     }
 
     /// Lets a share group start again at these offsets, and creates it if necessary. The group must have no members. It
@@ -136,7 +163,11 @@ impl Admin {
         let topics = topics
             .into_iter()
             .map(|(name, partitions)| AlterShareGroupOffsetsRequestTopic { topic_name: name.to_owned(), partitions });
-        let request = AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };
+        let request = AlterShareGroupOffsetsRequest {
+            group_id: group.to_owned(),
+            topics: topics.collect(),
+            is_from_highwater: true,
+        };
         let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
 
         let action = "setting the offsets of";
@@ -168,7 +199,7 @@ impl Admin {
     }
 
     /// Turns the code and message for a group, or for one of its topics, into a result. `topic` is empty for the group.
-    fn check_share_code(
+    pub(super) fn check_share_code(
         &self,
         (code, message): (i16, Option<&str>),
         action: &str,

@@ -84,10 +84,12 @@ impl Received {
 
     /// Returns the receipts of all records, without decoding them.
     pub fn receipts(&self) -> impl Iterator<Item = Receipt> {
-        self.partitions
-            .iter()
-            .flat_map(|(_, partition)| deliveries(self.group_tag, partition))
-            .map(|(receipt, _)| receipt)
+        self.attempts().map(|(receipt, _)| receipt)
+    }
+
+    /// Returns the same receipts, each with the number of its record's attempt.
+    pub fn attempts(&self) -> impl Iterator<Item = (Receipt, i32)> {
+        self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition))
     }
 
     /// Returns the records, those of each partition in the order of their offsets.

@@ -1,6 +1,7 @@
 //! Tells the leaders what became of records, and sends finished ones again.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,7 +56,12 @@ impl Settlement {
         Self { outcome: AcknowledgeType::Release, duration: delay, ..Self::accept(receipt) }
     }
 
-    /// Gives the record up. It becomes a dead letter, if the group has them.
+    /// Gives back a record that was not attempted. It is available at once, and keeps its attempts.
+    pub fn give_back(receipt: Receipt) -> Self {
+        Self { outcome: AcknowledgeType::GiveBack, ..Self::accept(receipt) }
+    }
+
+    /// Gives the record up. It becomes a dead letter.
     pub fn reject(receipt: Receipt) -> Self {
         Self { outcome: AcknowledgeType::Reject, ..Self::accept(receipt) }
     }
@@ -84,6 +90,7 @@ impl Settlement {
             outcome: self.outcome.number(),
             duration_ms,
             reason: self.reason.clone(),
+            ..RecordToSettle::default()
         }
     }
 }
@@ -148,8 +155,24 @@ impl Queue {
                 offset,
                 lock,
                 outcome: AcknowledgeType::Resend.number(),
-                duration_ms: GROUP_DEFAULT,
-                reason: String::new(),
+                ..RecordToSettle::default()
+            }));
+        }
+        self.send(requests).await
+    }
+
+    /// Makes the group forget [failed records](crate::admin::Admin::failed_records). Each range is named by topic id,
+    /// partition and offsets, and has a result.
+    pub async fn discard(&self, ranges: &[(Uuid, i32, RangeInclusive<i64>)]) -> Vec<Result<()>> {
+        let mut requests = Vec::with_capacity(ranges.len());
+        for (topic_id, partition, offsets) in ranges {
+            requests.push(Ok(RecordToSettle {
+                topic_id: *topic_id,
+                partition: *partition,
+                offset: *offsets.start(),
+                last_offset: *offsets.end(),
+                outcome: AcknowledgeType::Discard.number(),
+                ..RecordToSettle::default()
             }));
         }
         self.send(requests).await
@@ -243,9 +266,17 @@ impl Queue {
     }
 
     async fn send_request(&self, leader: i32, routed: &[Routed]) -> Result<Vec<Result<()>>> {
-        let records = routed.iter().map(|routed| routed.record.clone()).collect();
+        let connection = self.connect(leader).await?;
+        let mut records: Vec<RecordToSettle> = routed.iter().map(|routed| routed.record.clone()).collect();
+        for record in &mut records {
+            if record.outcome == AcknowledgeType::GiveBack.number() && !connection.takes_records_back() {
+                record.outcome = AcknowledgeType::Release.number();
+                record.duration_ms = 0;
+            }
+        }
+
         let request = SettleRecordsRequest { group_id: self.group.to_string(), records };
-        let response = self.call((leader, self.connect(leader).await?), &request, None).await?;
+        let response = self.call((leader, connection), &request, None).await?;
         self.check(response.error_code, response.error_message.as_deref(), None)?;
         if response.results.len() != routed.len() {
             let message =

@@ -174,6 +174,7 @@ impl Heartbeats {
             member_epoch,
             rack_id: if topics.is_some() { self.settings.rack.clone() } else { None },
             subscribed_topic_names: topics,
+            is_from_highwater: true,
         };
         let call =
             self.coordinator.call(&request, i16::MAX, Some(DEFAULT_INTERVAL), |response| Some(response.error_code));

@@ -64,8 +64,8 @@ pub struct ShareRecord {
 
 /// A member of a share group. Any number of them read one partition, and each record goes to one of them at a time.
 ///
-/// Nothing is accepted implicitly. A record without an acknowledgement is delivered again when its lock ends, or at once
-/// when the consumer is closed or dropped. Acknowledgements are sent by the next [`poll`](Self::poll),
+/// Nothing is accepted implicitly. A record without an acknowledgement counts as released when its lock ends, or when
+/// the consumer is closed or dropped. Acknowledgements are sent by the next [`poll`](Self::poll),
 /// [`commit`](Self::commit) or [`close`](Self::close).
 ///
 /// ```no_run
@@ -202,12 +202,19 @@ impl ShareConsumer {
         self.acknowledge(record, AcknowledgeType::Accept);
     }
 
-    /// Gives a record back for another attempt. After the group's last attempt, this is the same as [`reject`](Self::reject).
+    /// Says that an attempt has failed. The record comes again after the group's back-off. After the group's last attempt,
+    /// this is the same as [`reject`](Self::reject).
     pub fn release(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Release);
     }
 
-    /// Says that no attempt will succeed. The record becomes a dead letter, if the group has them.
+    /// Gives back a record that was not attempted. It is available at once, and keeps its attempts. With Apache Kafka, this
+    /// is the same as [`release`](Self::release).
+    pub fn give_back(&mut self, record: &ShareRecord) {
+        self.acknowledge(record, AcknowledgeType::GiveBack);
+    }
+
+    /// Says that no attempt will succeed. The record becomes a dead letter.
     pub fn reject(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Reject);
     }
@@ -293,7 +300,8 @@ impl ShareConsumer {
         self.membership.failure().is_some()
     }
 
-    /// Commits, gives back all records without an acknowledgement, and leaves the group. Returns the first error of the commit.
+    /// Commits, releases the polled records without an acknowledgement, and leaves the group. Returns the first error of the
+    /// commit. Records that no poll has returned keep their attempts.
     pub async fn close(mut self) -> Result<()> {
         let committed = self.commit_checked().await;
         // Without an answer, the end of the connection ends the session, and the session timeout the membership.
@@ -307,6 +315,9 @@ impl ShareConsumer {
     /// Waits for fetches first, which might otherwise lock records after the end of their session.
     async fn end_sessions(&mut self) {
         loop {
+            for record in self.take_buffered(usize::MAX) {
+                self.give_back(&record);
+            }
             for (node, session) in &mut self.sessions {
                 if let Some(request) = session.end(&self.settings) {
                     spawn_request(&mut self.requests, &self.client, *node, request);

@@ -350,7 +350,12 @@ impl ShareRequest {
             Some(connection) => connection,
             None => Arc::new(client.new_connection(node).await?),
         };
-        let response = match self.body {
+        let mut body = self.body;
+        if !connection.takes_records_back() {
+            body.release_instead_of_giving_back();
+        }
+
+        let response = match body {
             Body::Fetch(request) => {
                 let within = Some(self.wait + client.settings().request_timeout);
                 connection.send_with_timeout(&request, connection.version(ApiKey::ShareFetch)?, within)?.await?
@@ -363,6 +368,30 @@ impl ShareRequest {
             }
         };
         Ok(Answer { connection, response, arrived_at: Instant::now() })
+    }
+}
+
+impl Body {
+    fn release_instead_of_giving_back(&mut self) {
+        let mut types: Vec<&mut i8> = Vec::new();
+        match self {
+            Self::Fetch(request) => {
+                let partitions = request.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+                let batches = partitions.flat_map(|partition| &mut partition.acknowledgement_batches);
+                types.extend(batches.flat_map(|batch| &mut batch.acknowledge_types));
+            }
+            Self::Acknowledge(request) => {
+                let partitions = request.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+                let batches = partitions.flat_map(|partition| &mut partition.acknowledgement_batches);
+                types.extend(batches.flat_map(|batch| &mut batch.acknowledge_types));
+            }
+        }
+
+        for kind in types {
+            if *kind == AcknowledgeType::GiveBack.number() {
+                *kind = AcknowledgeType::Release.number();
+            }
+        }
     }
 }
 

@@ -241,11 +241,12 @@ impl ShareWorker {
         }
     }
 
-    /// Gives back waiting records. That costs them an attempt, so those that have had one stay: this may be their last.
+    /// Gives back waiting records. With Apache Kafka that costs an attempt, so those that have had one stay: this may be
+    /// their last.
     fn release_new_records(&mut self) {
         for job in std::mem::take(&mut self.waiting) {
             if job.delivery.delivery_count == 1 {
-                self.consumer.release(&job.delivery);
+                self.consumer.give_back(&job.delivery);
             } else {
                 self.waiting.push_back(job);
             }
@@ -284,8 +285,8 @@ async fn exchange(consumer: &mut ShareConsumer, room: usize, wait: Duration) -> 
 /// Keeps the lag of the group up to date. The response to a share fetch does not tell it.
 async fn watch_lag(admin: Admin, group: String, lag: watch::Sender<Option<u64>>) {
     loop {
-        let offsets = admin.share_group_offsets(&group).await.unwrap_or_default();
-        let lags = offsets.into_iter().filter_map(|offset| u64::try_from(offset.lag?).ok());
+        let depths = admin.queue_depths(&group).await.unwrap_or_default();
+        let lags = depths.into_values().filter_map(|depth| u64::try_from(depth?).ok());
         lag.send_replace(lags.reduce(u64::saturating_add));
         tokio::time::sleep(LAG_INTERVAL).await;
     }

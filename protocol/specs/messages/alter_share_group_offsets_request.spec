@@ -5,3 +5,4 @@ message AlterShareGroupOffsetsRequest key=91 request versions=0-0 flexible=0+
     partitions []AlterShareGroupOffsetsRequestPartition 0+
       partition_index i32 0+
       start_offset i64 0+
+  is_from_highwater bool 0+ tag=100 ignorable

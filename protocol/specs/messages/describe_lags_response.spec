@@ -11,3 +11,8 @@ message DescribeLagsResponse key=32003 response versions=0-0 flexible=0+
     records i64 0+
     first_offset i64 0+ tag=0
   is_http_queue bool 0+ tag=1
+  has_safe_defaults bool 0+ tag=2
+  depths []QueueDepth 0+ tag=3
+    topic string 0+
+    partition i32 0+
+    records i64 0+

@@ -8,3 +8,4 @@ message SettleRecordsRequest key=32005 request versions=0-0 flexible=0+
     outcome i8 0+
     duration_ms i64 0+ default=-1
     reason string 0+
+    last_offset i64 0+ tag=0

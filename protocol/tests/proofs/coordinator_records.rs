@@ -56,6 +56,8 @@ fn records_survive_encoding() {
     value_comes_back::<QueueValue>();
     key_comes_back::<QueueRangeKey>();
     value_comes_back::<QueueRangeValue>();
+    key_comes_back::<FailedRangeKey>();
+    value_comes_back::<FailedRangeValue>();
     key_comes_back::<DelayedRecordKey>();
     value_comes_back::<DelayedRecordValue>();
     key_comes_back::<ShareGroupKey>();

@@ -105,6 +105,7 @@ const KEYS: &[Row] = &[
     (32018, "EndSessions", 0, 0, Some(0)),
     (32019, "DescribeSizes", 0, 0, Some(0)),
     (32020, "DescribeLoad", 0, 0, Some(0)),
+    (32021, "DescribeFailedRecords", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -122,7 +122,9 @@ fn set_up(site: &Site, subscriber: &Subscriber) {
     }
 
     let settings = "--set share.auto.offset.reset=earliest --set share.isolation.level=read_committed";
-    site.operate(&format!("group alter {QUEUE} {settings} --set share.delivery.count.limit=10"));
+    site.operate(&format!(
+        "group alter {QUEUE} {settings} --set share.delivery.count.limit=10 --set share.retry.backoff.ms=0"
+    ));
     site.operate(&format!("group alter {QUEUE} --dead-letter {DEAD_LETTERS}"));
 
     let topics = Topic::ALL.map(|topic| format!("--topic {}", topic.name())).join(" ");

@@ -45,6 +45,10 @@ impl TopicWithGroup {
 
         let fixture = Self { _node: node, client, name };
         fixture.set("share.auto.offset.reset", "earliest").await;
+        // Apache Kafka has neither the setting nor a back-off.
+        if std::env::var_os("KAFKA_BOOTSTRAP").is_none() {
+            fixture.set("share.retry.backoff.ms", "0").await;
+        }
         fixture
     }
 

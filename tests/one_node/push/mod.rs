@@ -137,7 +137,9 @@ impl PushedTopic {
     fn reset(&mut self, start_offset: i64) -> ErrorCode {
         let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset }];
         let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: "t".to_owned(), partitions }];
-        let response = self.wire.call(&AlterShareGroupOffsetsRequest { group_id: "s".to_owned(), topics }, 0);
+        let response = self
+            .wire
+            .call(&AlterShareGroupOffsetsRequest { group_id: "s".to_owned(), topics, ..Default::default() }, 0);
         ErrorCode::from_number(response.expect("answers").error_code)
     }
 

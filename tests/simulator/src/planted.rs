@@ -105,6 +105,7 @@ const OF_QUEUES: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::OldSubscriptionLoaded), "queues::s16_a_subscription"),
     (Bug::Core(core::Bug::QueuesBeforeUpgrade), "queues::s21"),
     (Bug::Core(core::Bug::QueueDeliversEarly), "queues::s28"),
+    (Bug::Core(core::Bug::FailedRecordsUnsaved), "queues::s29"),
 ];
 
 /// The same for the schema registry.

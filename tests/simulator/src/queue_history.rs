@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_core::queue::{DeadLetters, Generation, LockId, QueueId, Verdict};
+use highwater_core::queue::{DeadLetters, FailedRange, Generation, LockId, QueueId, Verdict};
 use highwater_protocol::ids::{LeaderEpoch, PartitionId};
 
 use crate::ledger::Violation;
@@ -147,22 +147,24 @@ impl QueueHistory {
         self.is_recovered = true;
     }
 
-    /// Checks that a queue which has nothing more to hand out has finished these records.
+    /// Checks that a queue which has nothing more to hand out has finished these records, or keeps them as failed (queue rule 11).
     pub fn judge(
         &self,
         (queue, generation): (&Arc<QueueId>, Generation),
-        has_dead_letters: bool,
+        failed: &[FailedRange],
         records: BTreeMap<i64, String>,
     ) -> Result<(), Violation> {
         let key = (Arc::clone(queue), generation);
         if self.replaced.contains(&key) && !self.is_recovered {
             return Err(Violation(format!("{queue:?}: {generation:?} is back after a reset")));
         }
-        let is_finished =
-            |fate: &Fate| fate.is_accepted || fate.has_dead_letter || fate.may_be_dead() && !has_dead_letters;
         for record in records {
             let fate = self.fates.get(&key).and_then(|fates| fates.get(&record));
-            if !fate.is_some_and(is_finished) {
+            let is_kept = failed.iter().any(|range| (range.first..=range.last).contains(&record.0));
+            if is_kept && !fate.is_some_and(Fate::may_be_dead) {
+                return Err(Violation(format!("{queue:?} keeps {record:?} as failed, which has {fate:?}")));
+            }
+            if !is_kept && !fate.is_some_and(|fate| fate.is_accepted || fate.has_dead_letter) {
                 return Err(Violation(format!("lost: {queue:?} no longer hands out {record:?}, which has {fate:?}")));
             }
         }

@@ -58,6 +58,9 @@ const TEAMS_LEVEL: i16 = 15;
 /// The level from which on logins of browsers are renewed, and mirrors log in with tokens. Older releases would skip the renewals, and
 /// could not connect such a mirror.
 const PROVIDER_TOKENS_LEVEL: i16 = 16;
+/// The level from which on queues keep their failed records, and the groups that our tools create have defaults of their own. Older
+/// releases would leave the former out of their snapshots, and ignore the latter.
+const SAFE_QUEUES_LEVEL: i16 = 17;
 /// The newest level of this release.
 const HIGHEST_LEVEL: i16 = 17;
 /// Share groups at level 1, with dead letters at level 2.
@@ -179,6 +182,11 @@ impl Image {
     /// Whether all brokers know the records of unfinished ranges.
     pub(crate) fn has_queue_ranges(&self) -> bool {
         self.has_formats(QUEUE_RANGES_LEVEL)
+    }
+
+    /// Whether all brokers keep the failed records of queues, and know [`crate::queue::Origin::Tools`].
+    pub fn has_safe_queues(&self) -> bool {
+        self.has_formats(SAFE_QUEUES_LEVEL)
     }
 
     /// Whether all brokers restore groups with their topic, and know cut transactions and the copied rights of a restored standby.

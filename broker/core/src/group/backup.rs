@@ -13,7 +13,7 @@ use super::share::NO_FENCE;
 use super::{Decision, Group, GroupMachine, offsets};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
-use crate::queue::{DelayedRecord, StoredQueue};
+use crate::queue::{DelayedRecord, FailedRange, StoredQueue};
 use crate::record::Change;
 
 /// Where a group continues.
@@ -54,6 +54,9 @@ pub struct SavedOffset {
     /// In the last backup of a deleted topic: the whole queue, unless that is too large.
     #[prost(message, optional, boxed, tag = "7")]
     pub queue: Option<Box<SavedQueue>>,
+    /// The failed records that a queue keeps, in ascending order.
+    #[prost(message, repeated, tag = "8")]
+    pub failed: Vec<FailedRange>,
 }
 
 /// A queue that also knows which records after its first unfinished one are done.
@@ -96,6 +99,14 @@ impl SavedOffset {
     /// Returns the id of its topic.
     pub fn topic_uuid(&self) -> Uuid {
         Uuid::from_slice(&self.topic_id).unwrap_or_default()
+    }
+
+    /// Returns the failed records to store for a queue with this end. Later ones are delivered again anyway.
+    pub(super) fn failed_below(&self, end: i64, image: &Image) -> Vec<FailedRange> {
+        if !image.has_safe_queues() {
+            return Vec::new();
+        }
+        self.failed.iter().filter_map(|range| range.within(0, end.saturating_sub(1))).collect()
     }
 }
 

@@ -55,7 +55,7 @@ use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
 pub use self::place::partition_of;
 use self::records::DecodedRecord;
 pub use self::report::{GroupSummary, LastUse};
-pub use self::request::{GroupReport, Reply, ReportedOffset, ReportedQueue, Request};
+pub use self::request::{GroupReport, Reply, ReportedFailures, ReportedOffset, ReportedQueue, Request};
 pub use self::share::ShareHeartbeat;
 use self::share::{ShareGroup, ShareSoftState, StoredQueues, Sweeps};
 pub use self::transactional::OffsetsTransaction;
@@ -219,6 +219,14 @@ impl Machine for GroupMachine {
                 decision
                     .reply(token, Reply::DescribeQueues(self.report_queues(&group, &at.cluster.image, at.earliest())));
             }
+            Request::DescribeFailures { group, max_bytes } => {
+                let reports = self.report_failures(&group, max_bytes, &at.cluster.image);
+                decision.reply(token, Reply::DescribeFailures(reports));
+            }
+            Request::SummarizeFailures => {
+                decision.reply(token, Reply::DescribeFailures(self.summarize_failures(&at.cluster.image)));
+            }
+            Request::DescribeOrigins(ids) => decision.reply(token, Reply::DescribeOrigins(self.origins(ids))),
             Request::ResetQueues(request, epochs) => {
                 let response = self.reset_queues(&request, &epochs, at, &mut decision);
                 decision.reply(token, Reply::ResetQueues(response));

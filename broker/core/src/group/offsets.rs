@@ -176,6 +176,7 @@ impl Offsets {
                 leader_epoch: value.leader_epoch,
                 metadata: value.metadata.clone(),
                 queue: None,
+                failed: Vec::new(),
             });
         }
         saved

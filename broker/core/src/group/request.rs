@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::DecisionNumber;
+use highwater_protocol::ids::{DecisionNumber, PartitionId};
 use highwater_protocol::message::consumer_group_describe_response::DescribedGroup as DescribedConsumerGroup;
 use highwater_protocol::message::describe_groups_response::DescribedGroup;
 use highwater_protocol::message::list_groups_response::ListedGroup;
@@ -27,7 +27,7 @@ use super::share::ShareHeartbeat;
 use super::transactional::OffsetsTransaction;
 use crate::effect::{VerificationId, WriteMarker};
 use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
-use crate::queue::{StoreAnswer, StoreRequest};
+use crate::queue::{FailedRange, Origin, StoreAnswer, StoreRequest};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
 pub enum Request {
@@ -51,6 +51,17 @@ pub enum Request {
     StoreQueues(Vec<StoreRequest>),
     /// DescribeShareGroupOffsets, for all topics of the group of this id.
     DescribeQueues(String),
+    /// DescribeFailedRecords, for one group.
+    DescribeFailures {
+        /// Group id.
+        group: String,
+        /// The size to which the ranges of all its queues are shortened.
+        max_bytes: usize,
+    },
+    /// DescribeFailedRecords, for all groups. The reply is [`Reply::DescribeFailures`].
+    SummarizeFailures,
+    /// Who has created the share groups of these ids.
+    DescribeOrigins(Vec<String>),
     /// AlterShareGroupOffsets, with the known leader epochs of its partitions, by topic id and number (queue rule 5).
     ResetQueues(AlterShareGroupOffsetsRequest, BTreeMap<(Uuid, i32), i32>),
     /// DeleteShareGroupOffsets.
@@ -129,6 +140,10 @@ pub enum Reply {
     QueuesStored(Vec<StoreAnswer>),
     /// All partitions of the group's topics, ordered by name and number.
     DescribeQueues(Vec<ReportedQueue>),
+    /// The queues that have failed records.
+    DescribeFailures(Vec<ReportedFailures>),
+    /// The origins of the share groups that exist, by id.
+    DescribeOrigins(BTreeMap<String, Origin>),
     /// To an AlterShareGroupOffsets.
     ResetQueues(AlterShareGroupOffsetsResponse),
     /// To a DeleteShareGroupOffsets.
@@ -187,12 +202,31 @@ pub struct ReportedQueue {
     pub waiting: i64,
     /// Number of records below `end` that wait for their time.
     pub delayed: i64,
-    /// Like `start`, but those count, too.
+    /// Number of those that wait for a retry.
+    pub backing_off: i64,
+    /// Like `start`, but delayed records count, too.
     pub first_unfinished: i64,
     /// Who has created its group, which decides about the defaults of its settings.
-    pub origin: crate::queue::Origin,
+    pub origin: Origin,
     /// Term of the leader whose log these offsets belong to, or 0 if that is unknown.
     pub leader_epoch: i32,
+}
+
+/// The failed records of a queue, as of its last save.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ReportedFailures {
+    /// Group id.
+    pub group: String,
+    /// Topic name.
+    pub topic: String,
+    /// Topic id and partition number.
+    pub partition: PartitionId,
+    /// Term of the leader whose log these offsets belong to, or -1 if that is unknown.
+    pub leader_epoch: i32,
+    /// The records that it has given up, in ascending order.
+    pub ranges: Vec<FailedRange>,
+    /// The records without attempts left that its subscription keeps retrying.
+    pub blocking: Vec<FailedRange>,
 }
 
 /// A committed offset.

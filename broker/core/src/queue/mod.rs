@@ -6,11 +6,14 @@
 //! This folder has what both sides and their callers share: requests, settings, and the stored form. The leader's side is
 //! `data/queues`, and the coordinator's is `group/share`.
 
+mod failed;
 mod read;
 mod request;
 mod settings;
 mod stored;
 
+pub use self::failed::FailedRange;
+pub(crate) use self::failed::shorten;
 pub use self::read::{Batches, MAX_HEADERS, Read, Run};
 pub use self::request::{
     Action, Claim, DeadLetters, DeadRecord, DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange,
@@ -28,5 +31,7 @@ pub const MAX_GROUP_ID_BYTES: usize = 255;
 pub const MAX_QUEUES: usize = 10_000;
 /// With this many delayed records, a queue reads no new ones.
 pub const MAX_DELAYED: usize = 100_000;
+/// Most ranges of failed records that a queue keeps apart. Beyond that, it merges the oldest ones.
+pub const MAX_FAILED_RANGES: usize = 10_000;
 /// Longest reason that a worker gives for a dead letter, in bytes. It is part of each save until the letter is written.
 pub const MAX_REASON_BYTES: usize = 200;

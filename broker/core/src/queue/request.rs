@@ -50,7 +50,7 @@ pub enum Action {
     EndBackoffs,
     /// Asks which records wait for their dead letters. The reply waits until that is saved.
     DeadLetters,
-    /// Finishes records whose letters were written, or dropped.
+    /// Finishes records whose letters were written, or given up.
     DeadLettersDone {
         /// The generation of [`DeadLetters`].
         generation: Generation,
@@ -163,6 +163,8 @@ pub enum Claim {
     Locked(LockId, Verdict),
     /// Deliver the finished record once more. The caller has checked that the log has it, and has had it since this epoch.
     Resend(Option<LeaderEpoch>),
+    /// Forget the failed records from this one up to a last offset.
+    Discard(Offset),
 }
 
 /// Names the locks of one holder in one queue, on any leader.
@@ -268,7 +270,7 @@ pub struct QueueError {
     pub message: String,
 }
 
-/// How records have left a queue without being done, and without a dead letter.
+/// How records have left a queue without being done, and without a letter in a dead-letter topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DropReason {
     /// A worker has rejected them.

@@ -6,6 +6,10 @@ use crate::config::share::parse_duration_ms;
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, LETTER_TOPIC, Owner, Subscription};
 
+/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
+const TOOLS_BACKOFF_MS: u64 = 2_000;
+const TOOLS_ATTEMPTS: u32 = 10;
+
 /// How the queues of a group behave.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QueueSettings {
@@ -25,9 +29,11 @@ pub struct QueueSettings {
     pub backoff_ms: u64,
     /// The age at which a record is given up.
     pub max_age_ms: Option<u64>,
-    /// Where records go that are given up. Without it, they are dropped and counted.
+    /// Where records go that are given up.
     pub dead_letters: Option<DeadLetterSettings>,
-    /// Whether a rejected record may be dropped if there are no letters. Otherwise it is delivered again.
+    /// Whether the queue keeps the offsets of given-up records that get no letter. Otherwise they are dropped.
+    pub keeps_failed: bool,
+    /// Whether a rejected record may be given up if there are no letters. Otherwise it is delivered again.
     pub may_drop: bool,
 }
 
@@ -51,7 +57,7 @@ pub struct DeadLetterSettings {
     pub topic: String,
     /// Whether a letter has the record's key, value and headers.
     pub copies: bool,
-    /// Whether a letter that cannot be written is dropped and counted after five tries.
+    /// Whether a letter that cannot be written is given up after five tries.
     pub drops_on_failure: bool,
     /// Without one, the node writes with its own rights.
     pub owner: Option<Owner>,
@@ -63,13 +69,14 @@ impl QueueSettings {
     /// Returns the settings of a queue. `origin` is who created its group.
     pub fn of(cluster: &Cluster, id: &QueueId, origin: Origin) -> Self {
         match origin {
-            Origin::Members | Origin::Http => Self::of_group(cluster, &id.group, origin),
-            Origin::Subscription => Self::of_subscription(cluster.image.subscription(&id.group), id),
+            Origin::Members | Origin::Http | Origin::Tools => Self::of_group(cluster, &id.group, origin),
+            Origin::Subscription => Self::of_subscription(cluster, id),
         }
     }
 
     /// The settings of the group do not count. Without a subscription that it can use, the queue gives up no record.
-    fn of_subscription(subscription: Option<&Subscription>, id: &QueueId) -> Self {
+    fn of_subscription(cluster: &Cluster, id: &QueueId) -> Self {
+        let subscription = cluster.image.subscription(&id.group);
         let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());
         let dead_letter_topic = settings.and_then(|settings| settings.dead_letter.clone());
         let dead_letters =
@@ -80,6 +87,7 @@ impl QueueSettings {
                 owner: Some(owner.clone()),
                 needs_consent: false,
             });
+        let drops = settings.is_some_and(|settings| settings.exhausted == Exhausted::Drop);
 
         Self {
             start: Start::Offset(subscription.map_or(0, |subscription| subscription.start(id.topic_id, id.partition))),
@@ -91,7 +99,8 @@ impl QueueSettings {
             backoff_ms: 0,
             max_age_ms: settings.and_then(|settings| settings.max_age_ms).map(i64::unsigned_abs),
             dead_letters,
-            may_drop: settings.is_some_and(|settings| settings.exhausted == Exhausted::Drop),
+            keeps_failed: !drops && cluster.image.has_safe_queues(),
+            may_drop: drops,
         }
     }
 
@@ -103,7 +112,9 @@ impl QueueSettings {
         let limited = cluster.group_config.share.for_group(own);
 
         // Somebody who asks over HTTP expects a queue: everything that was sent, and nothing that was taken back.
-        let is_http = origin == Origin::Http;
+        let is_http = origin.is_own_tool();
+        let is_patient = origin == Origin::Tools;
+        let has_limit = own.contains_key("share.delivery.count.limit");
         let start = match text("share.auto.offset.reset").as_deref() {
             None if is_http => Start::Earliest,
             Some("earliest") => Start::Earliest,
@@ -132,12 +143,13 @@ impl QueueSettings {
             start,
             reads_committed: text("share.isolation.level").map_or(is_http, |level| level == "read_committed"),
             lock_ms: limited.lock_ms,
-            attempt_limit: Some(limited.attempt_limit),
+            attempt_limit: Some(if is_patient && !has_limit { TOOLS_ATTEMPTS } else { limited.attempt_limit }),
             window: limited.window,
             may_renew: flag("share.renew.acknowledge.enable").unwrap_or(true),
-            backoff_ms: number("share.retry.backoff.ms").unwrap_or(0),
+            backoff_ms: number("share.retry.backoff.ms").unwrap_or(if is_patient { TOOLS_BACKOFF_MS } else { 0 }),
             max_age_ms: number("share.record.max.age.ms").filter(|age| *age > 0),
             dead_letters,
+            keeps_failed: cluster.image.has_safe_queues(),
             may_drop: true,
         }
     }

@@ -3,6 +3,9 @@
 use prost::{Enumeration, Message, Oneof};
 use uuid::Uuid;
 
+use super::FailedRange;
+use crate::controller::image::Image;
+
 /// Names a queue.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct QueueId {
@@ -14,16 +17,18 @@ pub struct QueueId {
     pub partition: i32,
 }
 
-/// Who drives the queues of a group.
+/// Who drives the queues of a group, or has created the group. The latter decides about the defaults of its settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 #[repr(i32)]
 pub enum Origin {
     /// Share consumers. Their heartbeats create the group.
     Members = 0,
-    /// Workers over HTTP. Their first load creates the group.
+    /// Workers over HTTP below feature level 17. Their first load creates the group.
     Http = 1,
     /// A push subscription. Its first load creates the group, and nobody else may use it.
     Subscription = 2,
+    /// Workers over HTTP and Highwater's own client, from feature level 17 on.
+    Tools = 3,
 }
 
 /// Where in the coordinator's log a queue was created or reset.
@@ -136,6 +141,12 @@ pub struct Save {
     /// Offsets that are no longer delayed since then. The coordinator may never have had them.
     #[prost(int64, repeated, tag = "4")]
     pub undelayed: Vec<i64>,
+    /// Ranges of failed records that are new or changed since then.
+    #[prost(message, repeated, tag = "5")]
+    pub failed: Vec<FailedRange>,
+    /// The first offsets of those that no longer exist. The coordinator may never have had them.
+    #[prost(int64, repeated, tag = "6")]
+    pub no_longer_failed: Vec<i64>,
 }
 
 /// What a load returns.
@@ -156,6 +167,9 @@ pub struct Loaded {
     /// The id of the subscription that the group belongs to. Empty for other groups.
     #[prost(bytes = "vec", tag = "5")]
     pub subscription_id: Vec<u8>,
+    /// All its failed records, in ascending order.
+    #[prost(message, repeated, tag = "6")]
+    pub failed: Vec<FailedRange>,
 }
 
 /// The coordinator's answer to a [`StoreRequest`].
@@ -184,6 +198,23 @@ pub enum StoreResult {
     /// The group does not exist, or is not for this caller. The text says why, and what to do.
     #[prost(string, tag = "5")]
     NoGroup(String),
+}
+
+impl Origin {
+    /// Returns the origin of a worker without a session.
+    pub fn of_receive(image: &Image) -> Self {
+        if image.has_safe_queues() { Self::Tools } else { Self::Http }
+    }
+
+    /// Returns the origin of a group that a heartbeat or a reset creates.
+    pub(crate) fn of_client(is_from_highwater: bool, image: &Image) -> Self {
+        if is_from_highwater && image.has_safe_queues() { Self::Tools } else { Self::Members }
+    }
+
+    /// Whether it is one of Highwater's own entrances. Their groups begin at the first record, and leave out aborted ones.
+    pub fn is_own_tool(self) -> bool {
+        matches!(self, Self::Http | Self::Tools)
+    }
 }
 
 impl StoredQueue {

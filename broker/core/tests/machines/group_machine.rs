@@ -695,6 +695,8 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
         | Reply::DescribeShare(_)
         | Reply::QueuesStored(_)
         | Reply::DescribeQueues(_)
+        | Reply::DescribeFailures(_)
+        | Reply::DescribeOrigins(_)
         | Reply::ResetQueues(_)
         | Reply::DeleteQueues(_) => share::reply_text(reply, image),
         Reply::BackedUp(groups) => format!("{groups:?}"),

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::config::{Settings, find, table};
+use highwater_core::controller::image::Image;
 use highwater_core::data::{Acks, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until};
@@ -38,6 +39,7 @@ struct TestQueue {
     term: i32,
     now: u64,
     settings: Settings,
+    image: Arc<Image>,
     stored: Loaded,
     /// The messages that the coordinator has not got, if it is slow.
     held: Option<Vec<StoreRequest>>,
@@ -123,7 +125,7 @@ impl TestQueue {
         self.token.0 += 1;
         self.askers.extend(asker.map(|asker| (self.token, asker.to_owned())));
         let id = Arc::new(QueueId { group: "g".to_owned(), topic_id: Uuid::nil(), partition: 0 });
-        let cluster = Arc::new(Cluster::new(Arc::default(), 1, &self.settings));
+        let cluster = Arc::new(Cluster::new(Arc::clone(&self.image), 1, &self.settings));
         let (request, token) = (Request::Queue(QueueRequest { id, origin: Origin::Http, cluster, action }), self.token);
         self.step(|machine, at, out| machine.decide(at, request, token, out))
     }
@@ -142,6 +144,11 @@ impl TestQueue {
                     |offset| save.undelayed.contains(&offset) || save.delayed.iter().any(|new| new.offset == offset);
                 self.stored.delayed.retain(|record| !is_touched(record.offset));
                 self.stored.delayed.extend(save.delayed);
+                let is_replaced =
+                    |first| save.no_longer_failed.contains(&first) || save.failed.iter().any(|new| new.first == first);
+                self.stored.failed.retain(|range| !is_replaced(range.first));
+                self.stored.failed.extend(save.failed);
+                self.stored.failed.sort_by_key(|range| range.first);
                 StoreResult::Saved(())
             }
             StoreOperation::Check(_) => StoreResult::Saved(()),
@@ -236,6 +243,22 @@ impl Script for TestQueue {
             "resend" => drop(
                 self.ask(Some("resend"), Action::SettleEach(vec![(Offset(number("offset")), Claim::Resend(None))])),
             ),
+            "discard" => {
+                let claim = (Offset(number("first")), Claim::Discard(Offset(number("last"))));
+                self.ask(Some("discard"), Action::SettleEach(vec![claim]));
+            }
+            "failed" => {
+                for FailedRange { first, last, attempts, reason, .. } in self.stored.failed.clone() {
+                    self.print(format!("failed {} x{attempts} {reason:?}", span(first, last)));
+                }
+            }
+            // `level-17 tools` is a group that our tools have created at that level.
+            "level-17" => {
+                Arc::make_mut(&mut self.image).features.insert("highwater.version".to_owned(), 17);
+                if command.has("tools") {
+                    self.stored.origin = Origin::Tools.into();
+                }
+            }
             "leave" => drop(self.ask(None, Action::Release(holder(who)))),
             "await" => drop(self.ask(Some(who), Action::Wait { waiter: holder(who).0, for_records: true })),
             "wait" => {
@@ -288,6 +311,7 @@ fn settlement(word: &&str) -> Settlement {
     let verdict = match verdict {
         "accept" => Verdict::Done,
         "gap" => Verdict::Gap,
+        "return" => Verdict::Return,
         "reject" => Verdict::Reject(String::new()),
         "renew" => Verdict::Renew(LockTime::OfGroup),
         other => {

@@ -57,3 +57,6 @@ pub(super) const PROMOTION_CHECK_TIME: Duration = Duration::from_secs(110);
 pub(super) const PROMOTION_REPORT_WAIT: Duration = Duration::from_secs(3);
 /// How long an attempt waits for the pass over the registry, which goes on afterwards.
 pub(super) const PROMOTION_REGISTRY_WAIT: Duration = Duration::from_secs(60);
+/// The size to which the source shortens the failed records of a share group, and the length of each reason.
+pub(super) const MIRROR_FAILED_BYTES: i32 = 128 * 1024;
+pub(super) const MIRROR_REASON_CHARACTERS: usize = 256;

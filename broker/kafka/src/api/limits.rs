@@ -38,6 +38,8 @@ pub const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
 pub(super) const RECEIVE_WAIT_MS: u64 = 60_000;
 pub const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
 pub const SETTLE_RECORDS: usize = 10_000;
+/// The size to which one response shortens the failed records of a group.
+pub(super) const FAILED_RANGES_BYTES: usize = 16 << 20;
 /// How long a request waits for the test of the bucket that it names or needs.
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.

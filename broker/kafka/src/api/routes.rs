@@ -107,6 +107,7 @@ const ROUTES: &[ApiRoute] = routes! {
     EndSessions => audited(access::sessions::end) [Alter Cluster];
     DescribeSizes => plain(topics::sizes::describe) [Describe Topic];
     DescribeLoad => plain(cluster::load::describe) [Describe Cluster, Describe Group, Describe Topic];
+    DescribeFailedRecords => plain(groups::failed_records::describe) [Describe Group, Describe Topic, Read Topic];
 };
 
 /// This handler is here, because its response lists the routes.

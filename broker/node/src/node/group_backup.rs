@@ -1,6 +1,6 @@
 //! Reads and sets the offsets of all groups of a coordinator, on whichever node it leads.
 
-use highwater_core::group::{self, Restored};
+use highwater_core::group::{self, Restored, SavedGroup};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use uuid::Uuid;
 
@@ -36,7 +36,7 @@ impl Node {
     /// Hands a request to a coordinator on this node.
     pub(crate) fn answer_about_groups(
         &self,
-        GroupsRequest { partition, restored, copied, resumed, topic_ids }: GroupsRequest,
+        GroupsRequest { partition, restored, copied, resumed, topic_ids, origins_of }: GroupsRequest,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> PendingResponse {
@@ -46,7 +46,10 @@ impl Node {
         };
 
         let mut replies = Vec::new();
-        if !topic_ids.is_empty() {
+        if !origins_of.is_empty() {
+            let request = group::Request::DescribeOrigins(origins_of);
+            replies.push((String::new(), coordinator.submit(request, clock, outbox)));
+        } else if !topic_ids.is_empty() {
             let request =
                 group::Request::BackUpTopics(topic_ids.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect());
             replies.push((String::new(), coordinator.submit(request, clock, outbox)));
@@ -68,6 +71,15 @@ impl Node {
             for (id, reply) in replies {
                 match reply.await {
                     Ok(group::Reply::BackedUp(groups)) => response.groups = groups,
+                    Ok(group::Reply::DescribeOrigins(origins)) => {
+                        for (id, origin) in origins {
+                            response.groups.push(SavedGroup {
+                                id,
+                                share_origin: Some(origin.into()),
+                                offsets: Vec::new(),
+                            });
+                        }
+                    }
                     Ok(group::Reply::Restored(Restored::Done)) => {}
                     Ok(group::Reply::Restored(Restored::Taken)) => response.taken.push(id),
                     Ok(group::Reply::Restored(Restored::Moved)) => response.moved.push(id),

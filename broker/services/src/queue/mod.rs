@@ -256,7 +256,7 @@ impl Queue {
 
         let code = match claim {
             Claim::Locked(lock, Verdict::Done) if !is_same_record(lock.term) => ErrorCode::InvalidRecordState,
-            Claim::Locked(..) => return Ok(()),
+            Claim::Locked(..) | Claim::Discard(_) => return Ok(()),
             Claim::Resend(term) => {
                 if term.is_none_or(is_same_record) && self.has_record(offset).await? {
                     return Ok(());

@@ -175,6 +175,7 @@ export type Letter = {
   attempts: number | null;
   reason: string;
   is_copy: boolean;
+  is_kept: boolean;
   record: KafkaRecord;
 };
 export type Resent = {
@@ -289,9 +290,7 @@ export type Answers = {
   group: GroupDetails;
   "lag-history": Incomplete & { samples: (Lag & { time: number })[] };
   "group-settings": Setting[];
-  letters:
-    | { topic: null }
-    | (Incomplete & { topic: string; letters: Letter[]; has_more: boolean; allowed_on_progress: Operations });
+  letters: Incomplete & { topic: string | null; letters: Letter[]; has_more: boolean; allowed_on_progress: Operations };
   subscriptions: Incomplete & { subscriptions: Subscription[] };
   subscription: Incomplete & SubscriptionDetails;
   backups: {

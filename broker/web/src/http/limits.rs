@@ -86,8 +86,10 @@ pub(super) const HTTP_SCAN_BYTES: usize = 64 << 20;
 /// The records and schemas of a scan in one turn on a thread that decodes with schemas.
 pub(super) const DECODING_RECORDS: usize = 50_000;
 pub(super) const DECODING_SCHEMAS: usize = 256;
-/// For how long the records of a receive stay in their queue if their schemas cannot be looked up.
+/// For how long the records of a receive stay in their queue if their schemas cannot be looked up, and how often that
+/// time doubles with further attempts.
 pub(super) const DECODING_RETRY: Duration = Duration::from_secs(10);
+pub(super) const DECODING_DOUBLINGS: i32 = 6;
 /// How long a read over HTTP may wait for records, and each of its fetches.
 pub(super) const HTTP_READ_WAIT_MS: u64 = 60_000;
 pub(super) const HTTP_FETCH_WAIT: Duration = Duration::from_secs(1);

@@ -54,6 +54,9 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     if !arguments.json {
         output::table(&["LETTER", "TIME", "TOPIC", "PARTITION", "OFFSET", "ATTEMPTS", "REASON", "VALUE"], &rows)?;
     }
+    for sentence in &reader.merged {
+        eprintln!("not listed: {sentence}");
+    }
     super::report_skipped(&letters, reader.skipped);
     if count > limit && arguments.num.is_none() {
         eprintln!("there are more than {limit} letters: add --num or --json");

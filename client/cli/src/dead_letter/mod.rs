@@ -1,5 +1,6 @@
 //! `highwater dead-letter`: the records that a share group or a subscription has failed on.
 
+mod discard;
 mod list;
 mod resend;
 
@@ -17,6 +18,8 @@ pub enum DeadLetter {
     List(list::ListArguments),
     /// Send the records of dead letters to their group again.
     Resend(resend::ResendArguments),
+    /// Give dead letters up for good, without sending their records.
+    Discard(discard::DiscardArguments),
 }
 
 /// Runs a command.
@@ -24,6 +27,7 @@ pub(crate) async fn run(command: DeadLetter) -> Result<(), Failure> {
     match command {
         DeadLetter::List(arguments) => list::run(arguments).await,
         DeadLetter::Resend(arguments) => resend::run(arguments).await,
+        DeadLetter::Discard(arguments) => discard::run(arguments).await,
     }
 }
 
@@ -34,7 +38,7 @@ struct ChosenDeadLetters {
     connect: Connect,
     /// Name of the share group or subscription.
     group: String,
-    /// Take only these letters, as in 0:17 or 0:17-30, also if they were sent before (default: all that were not sent yet).
+    /// Take only these letters, named as in the list: 0:17, 0:17-30 or orders:0:17 (default: all that wait).
     #[arg(value_name = "LETTER")]
     chosen: Vec<DeadLetterRange>,
     /// Read the letters from this topic (default: the one in the settings of the group).
@@ -44,7 +48,13 @@ struct ChosenDeadLetters {
 
 impl ChosenDeadLetters {
     async fn find(&self) -> Result<DeadLetters, Failure> {
-        Ok(DeadLetters::find(&self.connect.client().await?, &self.group, self.topic.as_deref()).await?)
+        let letters = DeadLetters::find(&self.connect.client().await?, &self.group, self.topic.as_deref()).await?;
+        if letters.hides_topic {
+            eprintln!(
+                "highwater: you may not see the group's settings: if it has a dead-letter topic, name that with --topic"
+            );
+        }
+        Ok(letters)
     }
 
     fn selection(&self) -> Selection {
@@ -53,8 +63,9 @@ impl ChosenDeadLetters {
 }
 
 fn report_skipped(letters: &DeadLetters, skipped: u64) {
-    if skipped > 0 {
-        let DeadLetters { topic, group, .. } = letters;
+    if let DeadLetters { topic: Some(topic), group, .. } = letters
+        && skipped > 0
+    {
         eprintln!(
             "skipped {} of {topic}: no letters of {}",
             wording::count(skipped, "record"),

@@ -62,6 +62,9 @@ pub(super) async fn run(arguments: ResendArguments) -> Result<(), Failure> {
     let result = summary.collect(&mut resender, arguments.json).await;
 
     summary.report(&arguments.letters);
+    for sentence in resender.merged() {
+        eprintln!("not sent: {sentence}");
+    }
     super::report_skipped(&letters, resender.skipped());
     match result {
         // A reader that has gone must not look like a success.
@@ -71,6 +74,7 @@ pub(super) async fn run(arguments: ResendArguments) -> Result<(), Failure> {
         Ok(()) if summary.unsent > 0 => {
             Err(Failure::error(format!("{} not sent", wording::count(summary.unsent, "letter"))))
         }
+        Ok(()) if !resender.merged().is_empty() => Err(Failure::error("some failed records were not sent")),
         Ok(()) if summary.resent + summary.copied == 0 && !arguments.letters.chosen.is_empty() => {
             Err(Failure::NotFound(format!("none of these is a letter of {}", output::escaped(&letters.group))))
         }

@@ -8,8 +8,7 @@ use highwater_common::{subscription, wording};
 use super::finding::{Check, Finding};
 use crate::acl;
 
-const FIRST_START: &str =
-    "It starts where its setting share.auto.offset.reset says: by default at the end, so that it gets only new records";
+const FIRST_START: &str = "It starts where its setting share.auto.offset.reset says: a group of Kafka's clients starts at the end by default, so that it gets only new records";
 
 /// Checks a share group, and its offsets in a topic.
 pub(super) async fn examine(admin: &Admin, described: &GroupDescription, topic: Option<&str>) -> Result<Vec<Finding>> {
@@ -75,10 +74,15 @@ async fn letters(admin: &Admin, group: &str) -> Option<Finding> {
     let command =
         |topic: &str| format!("`highwater group alter {} --dead-letter {}`", acl::quoted(group), acl::quoted(topic));
     if topic.is_empty() {
-        let text = format!("{group} drops records that are rejected or have no attempts left");
-        return Some(
-            Finding::ok(Check::DeadLetters, text).advice(format!("To keep them, run {}", command("dlq.NAME"))),
-        );
+        let text = format!("{group} has no topic for dead letters");
+        let list = format!("`highwater dead-letter list {}`", acl::quoted(group));
+        return Some(match admin.failed_records(group).await {
+            Ok(failed) if failed.is_empty() => Finding::ok(Check::DeadLetters, format!("{group} has no dead letters")),
+            Ok(_) => Finding::warning(Check::DeadLetters, format!("records have failed in {group}"))
+                .advice(format!("See {list}")),
+            Err(_) => Finding::ok(Check::DeadLetters, text)
+                .advice(format!("To keep failed records, run {}", command("dlq.NAME"))),
+        });
     }
 
     let resource = ConfigResource::Topic(topic.clone());

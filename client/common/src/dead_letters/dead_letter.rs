@@ -28,7 +28,9 @@ pub struct DeadLetter {
     pub reason: String,
     /// Whether the letter has the record's key and value.
     pub is_copy: bool,
-    /// The letter itself, without the headers that the fields above come from.
+    /// Whether the group's queue keeps it, in place of a topic.
+    pub is_kept: bool,
+    /// The letter itself, without the headers that the fields above come from. A kept letter has the position of its record.
     pub record: ConsumerRecord,
 }
 
@@ -55,12 +57,25 @@ impl DeadLetter {
         };
 
         record.headers.retain(|header| !header.key.starts_with(letter::PREFIX.as_bytes()));
-        Some(Self { group, topic, topic_id, partition, offset, leader_epoch, delivery_count, reason, is_copy, record })
+        Some(Self {
+            group,
+            topic,
+            topic_id,
+            partition,
+            offset,
+            leader_epoch,
+            delivery_count,
+            reason,
+            is_copy,
+            is_kept: false,
+            record,
+        })
     }
 
-    /// Returns where the letter is in its own topic.
+    /// Returns its name.
     pub fn id(&self) -> DeadLetterId {
-        DeadLetterId { partition: self.record.partition, offset: self.record.offset }
+        let topic = self.is_kept.then(|| self.record.topic.clone());
+        DeadLetterId { topic, partition: self.record.partition, offset: self.record.offset }
     }
 
     /// Returns its copy as a new record of a topic with this many partitions. With the old time, it could expire at once.

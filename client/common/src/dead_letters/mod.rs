@@ -1,5 +1,7 @@
 //! The dead letters of a share group or a subscription: reading them, and sending their records again.
 //!
+//! Letters are in the group's dead-letter topic. While it has none, its queues keep the offsets of the failed records instead.
+//!
 //! Any client that may write to the topic of the letters can forge one. So a letter counts only if it names the group that
 //! the user has named, and leads only to a topic that this group reads. All requests have the user's own rights.
 //!
@@ -7,6 +9,8 @@
 //! has no members. Unlike those of a consumer group, they do not expire.
 
 mod dead_letter;
+mod discard;
+mod kept;
 mod reader;
 mod resend;
 mod selection;
@@ -15,10 +19,13 @@ mod topic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use highwater_client::admin::Operation;
+use highwater_client::admin::{Admin, FailedRecords, Operation};
 use highwater_client::{Client, ErrorCode, Kind};
 
 pub use self::dead_letter::DeadLetter;
+pub use self::discard::Discarded;
+use self::kept::KeptLetters;
+pub(crate) use self::kept::{failed_count, without_deleted};
 pub use self::reader::DeadLetterReader;
 pub use self::resend::{Outcome, Resender};
 pub use self::selection::{DeadLetterId, DeadLetterRange, Selection};
@@ -51,8 +58,14 @@ pub struct DeadLetters {
     client: Client,
     /// The share group or subscription.
     pub group: String,
-    /// The topic of its letters.
-    pub topic: String,
+    /// The topic of its letters, if it has one.
+    pub topic: Option<String>,
+    /// Whether it may have such a topic nevertheless, because the user may not see its settings.
+    pub hides_topic: bool,
+    /// The failed records that its queues keep.
+    failed: Vec<FailedRecords>,
+    /// Whether it is a paused subscription.
+    is_paused: bool,
     /// The topics of the subscription, if it is one.
     subscribed: Option<BTreeSet<String>>,
 }
@@ -63,7 +76,8 @@ pub fn progress_group(group: &str) -> String {
 }
 
 impl DeadLetters {
-    /// Finds the letters of a share group or subscription: in `topic`, or else in the one that its settings name.
+    /// Finds the letters of a share group or subscription: in `topic` alone, or else in its queues and in the topic that its
+    /// settings name.
     pub async fn find(client: &Client, group: &str, topic: Option<&str>) -> Result<Self, DeadLetterError> {
         let admin = client.admin();
         let subscription = match admin.describe_subscription(group).await {
@@ -71,32 +85,72 @@ impl DeadLetters {
             Err(error) if crate::subscription::is_absent(&error) => None,
             Err(error) => return Err(error.into()),
         };
+        let failed = if topic.is_some() { None } else { failed_records(&admin, group).await? };
+        let has_failed = failed.as_ref().is_some_and(|failed| !failed.is_empty());
+
+        let mut hides_topic = false;
         let topic = match (topic, &subscription) {
             (Some(topic), _) => Some(topic.to_owned()),
             (None, Some(subscription)) => subscription.setting(SUBSCRIPTION_TOPIC_SETTING).map(str::to_owned),
             (None, None) => {
-                let settings = admin.describe_group_configs(group).await?;
+                let settings = match admin.describe_group_configs(group).await {
+                    Err(error) if error.kind() == Kind::Denied && has_failed => {
+                        hides_topic = true;
+                        Vec::new()
+                    }
+                    settings => settings?,
+                };
                 settings.into_iter().find(|entry| entry.name == GROUP_TOPIC_SETTING).and_then(|entry| entry.value)
             }
         };
 
-        let Some(topic) = topic.map(|name| name.trim().to_owned()).filter(|name| !name.is_empty()) else {
+        let topic = topic.map(|name| name.trim().to_owned()).filter(|name| !name.is_empty());
+
+        if topic.is_none() && subscription.is_none() && !has_failed {
+            admin.describe_share_group(group).await?;
+        }
+        if topic.is_none() && failed.is_none() {
             let noun = if subscription.is_some() { "subscription" } else { "group" };
-            if subscription.is_none() {
-                admin.describe_share_group(group).await?;
-            }
             return Err(DeadLetterError::NotFound(format!(
                 "{noun} {group} has no topic for dead letters: name one with `highwater {noun} alter --dead-letter`"
             )));
-        };
+        }
+
+        let is_paused = subscription.as_ref().is_some_and(|subscription| subscription.is_paused);
         let subscribed =
             subscription.map(|subscription| subscription.topics().into_iter().map(str::to_owned).collect());
-        Ok(Self { client: client.clone(), group: group.to_owned(), topic, subscribed })
+        Ok(Self {
+            client: client.clone(),
+            group: group.to_owned(),
+            topic,
+            hides_topic,
+            failed: failed.unwrap_or_default(),
+            is_paused,
+            subscribed,
+        })
     }
 
     /// Begins to read letters, partition by partition and the oldest first. Those that are written from now on are left out.
     pub async fn read(&self, selection: &Selection) -> Result<DeadLetterReader, DeadLetterError> {
-        let logs = self.logs().await?;
+        let mut kept = KeptLetters::select(&self.failed, selection, self.topic.is_some())?;
+        let merged = if matches!(selection, Selection::Chosen(_)) { Vec::new() } else { kept.take_merged() };
+        let ranges = match &self.topic {
+            Some(topic) => self.topic_ranges(topic, selection).await?,
+            None => Vec::new(),
+        };
+
+        let mut reader = DeadLetterReader::new(self.clone(), kept, ranges);
+        reader.merged = merged;
+        Ok(reader)
+    }
+
+    /// Returns the selected offsets of the letters' topic.
+    async fn topic_ranges(
+        &self,
+        topic: &str,
+        selection: &Selection,
+    ) -> Result<Vec<(i32, Range<i64>)>, DeadLetterError> {
+        let logs = self.logs(topic).await?;
         let ranges = match selection {
             Selection::All => logs.into_iter().collect(),
             Selection::Waiting => {
@@ -112,9 +166,9 @@ impl DeadLetters {
                 }
                 waiting
             }
-            Selection::Chosen(chosen) => self.chosen_ranges(chosen, &logs)?,
+            Selection::Chosen(chosen) => Self::chosen_ranges(topic, chosen, &logs)?,
         };
-        Ok(DeadLetterReader::new(self.clone(), ranges))
+        Ok(ranges)
     }
 
     /// Returns the first `limit` letters of [`Self::read`].
@@ -136,16 +190,16 @@ impl DeadLetters {
             Err(error) if error.kind() == Kind::Broker(ErrorCode::GroupIdNotFound) => Vec::new(),
             offsets => offsets?,
         };
-        let own = offsets.into_iter().filter(|offset| offset.topic == self.topic);
+        let own = offsets.into_iter().filter(|offset| Some(&offset.topic) == self.topic.as_ref());
         Ok(own.filter_map(|offset| Some((offset.partition, offset.start?))).collect())
     }
 
     /// Returns the offsets that each partition has now.
-    async fn logs(&self) -> Result<BTreeMap<i32, Range<i64>>, DeadLetterError> {
+    async fn logs(&self, name: &str) -> Result<BTreeMap<i32, Range<i64>>, DeadLetterError> {
         let admin = self.client.admin();
-        let topic = admin.describe_topic(&self.topic).await.map_err(|error| error.needing(Operation::Read))?;
+        let topic = admin.describe_topic(name).await.map_err(|error| error.needing(Operation::Read))?;
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
-        let ends = resolve(&admin, &self.topic, &partitions, [Position::Earliest, Position::Latest]).await?;
+        let ends = resolve(&admin, name, &partitions, [Position::Earliest, Position::Latest]).await?;
         let mut logs = BTreeMap::new();
         for (partition, ends) in partitions.into_iter().zip(ends) {
             let [start, end] = ends?;
@@ -156,18 +210,18 @@ impl DeadLetters {
 
     /// Returns the chosen offsets in order, each once.
     fn chosen_ranges(
-        &self,
+        topic: &str,
         chosen: &[DeadLetterRange],
         logs: &BTreeMap<i32, Range<i64>>,
     ) -> Result<Vec<(i32, Range<i64>)>, DeadLetterError> {
-        let mut chosen = chosen.to_vec();
+        let mut chosen: Vec<_> = chosen.iter().filter(|choice| choice.topic.is_none()).collect();
         chosen.sort();
         let mut ranges: Vec<(i32, Range<i64>)> = Vec::new();
         for choice in chosen {
             let log = logs.get(&choice.partition).cloned().unwrap_or_default();
             let range = choice.first.max(log.start)..choice.last.saturating_add(1).min(log.end);
             if range.is_empty() {
-                return Err(DeadLetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
+                return Err(DeadLetterError::NotFound(format!("topic {topic} has no letter {choice}")));
             }
             match ranges.last_mut() {
                 Some((partition, last)) if *partition == choice.partition && range.start <= last.end => {
@@ -177,6 +231,15 @@ impl DeadLetters {
             }
         }
         Ok(ranges)
+    }
+}
+
+/// Returns the failed records that the queues of a group keep, or `None` if the cluster keeps none.
+async fn failed_records(admin: &Admin, group: &str) -> Result<Option<Vec<FailedRecords>>, DeadLetterError> {
+    match admin.failed_records(group).await {
+        Ok(failed) => Ok(Some(without_deleted(admin, failed).await)),
+        Err(error) if error.kind() == Kind::Protocol => Ok(None),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -192,6 +255,7 @@ mod tests {
             is_send(DeadLetters::find(&letters.client, "", None));
             is_send(letters.list(&Selection::All, 1));
             is_send(letters.resend(&Selection::All, false));
+            is_send(letters.discard(&Selection::All));
             is_send(resender.next());
         };
     }

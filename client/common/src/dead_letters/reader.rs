@@ -1,4 +1,4 @@
-//! Reads ranges of the letters' topic, one partition after another.
+//! Reads the letters that a group keeps, and then ranges of the letters' topic, one partition after another.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -8,6 +8,7 @@ use highwater_client::consumer::Fetch;
 use highwater_client::{Consumer, ErrorCode, StartFrom};
 use tokio::time::Instant;
 
+use super::kept::{KeptLetters, add_contents};
 use super::{DeadLetter, DeadLetterError, DeadLetterId, DeadLetters};
 use crate::assignment::assign_from;
 
@@ -24,34 +25,45 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct DeadLetterReader {
     letters: DeadLetters,
-    /// What is left to read, in order.
+    pub(super) kept: KeptLetters,
+    /// What is left to read in the topic, in order.
     ranges: VecDeque<(i32, Range<i64>)>,
     /// The consumer of the first range.
     consumer: Option<Consumer>,
     /// The number of records so far that are no letters, or letters of other groups.
     pub skipped: u64,
+    /// A sentence about each range of failed records that is left out, because it has finished ones too.
+    pub merged: Vec<String>,
 }
 
 impl DeadLetterReader {
-    pub(super) fn new(letters: DeadLetters, ranges: Vec<(i32, Range<i64>)>) -> Self {
+    pub(super) fn new(letters: DeadLetters, kept: KeptLetters, ranges: Vec<(i32, Range<i64>)>) -> Self {
         let ranges = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
-        Self { letters, ranges, consumer: None, skipped: 0 }
+        Self { letters, kept, ranges, consumer: None, skipped: 0, merged: Vec::new() }
     }
 
     /// Returns the letters among the next records, which may be none; `None` at the end.
     pub async fn next(&mut self) -> Result<Option<Vec<DeadLetter>>, DeadLetterError> {
+        if let Some(mut letters) = self.kept.step() {
+            add_contents(&self.letters.client, &mut letters).await;
+            return Ok(Some(letters));
+        }
         Ok(self.step().await?.map(|(letters, _)| letters))
     }
 
     /// Returns where the next step begins.
     pub(super) fn start(&self) -> Option<DeadLetterId> {
-        self.ranges.front().map(|(partition, range)| DeadLetterId { partition: *partition, offset: range.start })
+        self.ranges.front().map(|(partition, range)| DeadLetterId {
+            topic: None,
+            partition: *partition,
+            offset: range.start,
+        })
     }
 
     /// Returns the letters among the next records of one partition, and the position after these records.
     pub(super) async fn step(&mut self) -> Result<Option<(Vec<DeadLetter>, DeadLetterId)>, DeadLetterError> {
         let Some((partition, range)) = self.ranges.front().cloned() else { return Ok(None) };
-        let DeadLetters { client, group, topic, .. } = &self.letters;
+        let DeadLetters { client, group, topic: Some(topic), .. } = &self.letters else { return Ok(None) };
         let mut consumer = match self.consumer.take() {
             Some(consumer) => consumer,
             None => {
@@ -95,6 +107,6 @@ impl DeadLetterReader {
             consumer.seek(topic, partition, start.offset)?;
             self.consumer = Some(consumer);
         }
-        Ok(Some((letters, DeadLetterId { partition, offset: next })))
+        Ok(Some((letters, DeadLetterId { topic: None, partition, offset: next })))
     }
 }

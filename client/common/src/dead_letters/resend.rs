@@ -78,6 +78,12 @@ impl DeadLetters {
         if keeps_progress && let Some(start) = reader.start() {
             self.save_progress(start).await?;
         }
+        let is_blocked = reader.kept.ranges.iter().any(|range| range.is_blocking);
+        if is_blocked && !self.is_paused {
+            // This ends the back-off of the records that the subscription still has.
+            self.client.admin().resume_subscription(&self.group).await?;
+        }
+
         let letters = self.clone();
         let queue = self.client.queue(&self.group);
         Ok(Resender { letters, reader, queue, sources, may_copy, keeps_progress, error: None, is_stopped: false })
@@ -104,8 +110,9 @@ impl DeadLetters {
         Ok(sources)
     }
 
-    async fn save_progress(&self, DeadLetterId { partition, offset }: DeadLetterId) -> Result<(), DeadLetterError> {
-        let next = [CommittedOffset { topic: self.topic.clone(), partition, offset }];
+    pub(super) async fn save_progress(&self, next: DeadLetterId) -> Result<(), DeadLetterError> {
+        let topic = self.topic.clone().expect("only the letters of a topic have a progress");
+        let next = [CommittedOffset { topic, partition: next.partition, offset: next.offset }];
         Ok(self.client.admin().alter_share_group_offsets(&progress_group(&self.group), &next).await?)
     }
 }
@@ -116,6 +123,10 @@ impl Resender {
         if self.is_stopped {
             return self.error.take().map_or(Ok(None), Err);
         }
+        if let Some(letters) = self.reader.kept.step() {
+            return Ok(Some(self.send_kept(letters).await));
+        }
+
         let Some((letters, end)) = self.reader.step().await? else { return Ok(None) };
         let mut outcomes = self.send(&letters).await;
         if self.may_copy {
@@ -134,6 +145,28 @@ impl Resender {
     /// Returns the number of records so far that are no letters, or letters of other groups.
     pub fn skipped(&self) -> u64 {
         self.reader.skipped
+    }
+
+    /// Returns a sentence about each range of failed records that is not sent, because it has finished ones too.
+    pub fn merged(&self) -> &[String] {
+        &self.reader.merged
+    }
+
+    /// Sends letters that their queue keeps. It forgets those that are sent, and is told to forget those that never can be.
+    async fn send_kept(&mut self, letters: Vec<DeadLetter>) -> Vec<(DeadLetter, Outcome)> {
+        let outcomes = self.send(&letters).await;
+        self.is_stopped = outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_)));
+        let outcomes: Vec<_> = letters.into_iter().zip(outcomes).collect();
+
+        let mut impossible = Vec::new();
+        for (letter, outcome) in &outcomes {
+            if let (Some(topic_id), Outcome::Impossible(_)) = (letter.topic_id, outcome) {
+                impossible.push((topic_id, letter.partition, letter.offset..=letter.offset));
+            }
+        }
+        // If this fails, they are only listed again.
+        self.queue.discard(&impossible).await;
+        outcomes
     }
 
     async fn send(&self, letters: &[DeadLetter]) -> Vec<Outcome> {

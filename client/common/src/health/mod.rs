@@ -5,6 +5,7 @@
 
 mod bucket;
 mod causes;
+mod dead_letters;
 mod faults;
 mod limits;
 mod mirrors;
@@ -148,6 +149,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
         quorum,
         details,
         subscription_warnings,
+        letter_warnings,
         mirror_warnings,
         limit_warnings,
         mut remote,
@@ -159,6 +161,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
         first_answer(ANSWER_TIMEOUT, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.clone().into_iter().map(|id| timeout(ANSWER_TIMEOUT, details(client, id)))),
         subscriptions::warnings(&admin),
+        dead_letters::warnings(&admin, unfenced.clone()),
         mirrors::warnings(&admin),
         limits::warnings(&admin),
         Remote::ask(&admin, unfenced, None, true),
@@ -187,6 +190,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     }
     warnings.extend(two_replicas::warnings(&topics, cluster.brokers.len()));
     warnings.extend(subscription_warnings);
+    warnings.extend(letter_warnings);
     warnings.extend(mirror_warnings);
     warnings.extend(limit_warnings);
 

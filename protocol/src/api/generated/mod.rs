@@ -88,6 +88,7 @@ pub enum ApiKey {
     EndSessions = 32018,
     DescribeSizes = 32019,
     DescribeLoad = 32020,
+    DescribeFailedRecords = 32021,
 }
 
 impl ApiKey {
@@ -176,6 +177,7 @@ impl ApiKey {
         Self::EndSessions,
         Self::DescribeSizes,
         Self::DescribeLoad,
+        Self::DescribeFailedRecords,
     ];
 
     /// Returns the API key with this number.
@@ -264,6 +266,7 @@ impl ApiKey {
             32018 => Some(Self::EndSessions),
             32019 => Some(Self::DescribeSizes),
             32020 => Some(Self::DescribeLoad),
+            32021 => Some(Self::DescribeFailedRecords),
             _ => None,
         }
     }
@@ -354,6 +357,7 @@ impl ApiKey {
             Self::EndSessions => "EndSessions",
             Self::DescribeSizes => "DescribeSizes",
             Self::DescribeLoad => "DescribeLoad",
+            Self::DescribeFailedRecords => "DescribeFailedRecords",
         }
     }
 
@@ -443,6 +447,7 @@ impl ApiKey {
             Self::EndSessions => (0, 0),
             Self::DescribeSizes => (0, 0),
             Self::DescribeLoad => (0, 0),
+            Self::DescribeFailedRecords => (0, 0),
         }
     }
 
@@ -532,6 +537,7 @@ impl ApiKey {
             Self::EndSessions => Some(0),
             Self::DescribeSizes => Some(0),
             Self::DescribeLoad => Some(0),
+            Self::DescribeFailedRecords => Some(0),
         }
     }
 }
@@ -626,6 +632,7 @@ macro_rules! with_all_messages {
             EndSessionsRequest, EndSessionsResponse, highwater;
             DescribeSizesRequest, DescribeSizesResponse, highwater;
             DescribeLoadRequest, DescribeLoadResponse, highwater;
+            DescribeFailedRecordsRequest, DescribeFailedRecordsResponse, highwater;
         }
     };
 }

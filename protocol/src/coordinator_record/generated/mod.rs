@@ -14,6 +14,8 @@ pub mod consumer_group_target_assignment_metadata_key;
 pub mod consumer_group_target_assignment_metadata_value;
 pub mod delayed_record_key;
 pub mod delayed_record_value;
+pub mod failed_range_key;
+pub mod failed_range_value;
 pub mod group_metadata_key;
 pub mod group_metadata_value;
 pub mod offset_commit_key;
@@ -44,6 +46,8 @@ pub use consumer_group_target_assignment_metadata_key::ConsumerGroupTargetAssign
 pub use consumer_group_target_assignment_metadata_value::ConsumerGroupTargetAssignmentMetadataValue;
 pub use delayed_record_key::DelayedRecordKey;
 pub use delayed_record_value::DelayedRecordValue;
+pub use failed_range_key::FailedRangeKey;
+pub use failed_range_value::FailedRangeValue;
 pub use group_metadata_key::GroupMetadataKey;
 pub use group_metadata_value::GroupMetadataValue;
 pub use offset_commit_key::OffsetCommitKey;

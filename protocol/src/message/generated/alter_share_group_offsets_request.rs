@@ -8,11 +8,12 @@ use crate::message::prelude::*;
 pub struct AlterShareGroupOffsetsRequest {
     pub group_id: String,
     pub topics: Vec<AlterShareGroupOffsetsRequestTopic>,
+    pub is_from_highwater: bool,
 }
 
 impl Default for AlterShareGroupOffsetsRequest {
     fn default() -> Self {
-        Self { group_id: Default::default(), topics: Default::default() }
+        Self { group_id: Default::default(), topics: Default::default(), is_from_highwater: Default::default() }
     }
 }
 
@@ -25,8 +26,10 @@ impl AlterShareGroupOffsetsRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    100 => value.is_from_highwater = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -42,7 +45,14 @@ impl AlterShareGroupOffsetsRequest {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.is_from_highwater) {
+                tags.add(100, |inner| {
+                    inner.bool(self.is_from_highwater);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
         }
         let _ = (flexible, version);
         Ok(())
@@ -55,6 +65,7 @@ impl AlterShareGroupOffsetsRequest {
         let mut value = Self::default();
         value.group_id = chance.string();
         value.topics = chance.array(|chance| AlterShareGroupOffsetsRequestTopic::draw(chance, version));
+        value.is_from_highwater = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -8,11 +8,12 @@ use crate::message::prelude::*;
 pub struct DescribeLagsRequest {
     pub offsets: Vec<LagOffset>,
     pub share_group: String,
+    pub wants_depths: bool,
 }
 
 impl Default for DescribeLagsRequest {
     fn default() -> Self {
-        Self { offsets: Default::default(), share_group: Default::default() }
+        Self { offsets: Default::default(), share_group: Default::default(), wants_depths: Default::default() }
     }
 }
 
@@ -26,6 +27,7 @@ impl DescribeLagsRequest {
             while let Some((tag, mut inner)) = tags.next(reader)? {
                 match tag {
                     0 => value.share_group = inner.string(flexible)?,
+                    1 => value.wants_depths = inner.bool()?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -49,10 +51,19 @@ impl DescribeLagsRequest {
                     Ok(())
                 })?;
             }
+            if !(!self.wants_depths) {
+                tags.add(1, |inner| {
+                    inner.bool(self.wants_depths);
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.share_group.is_empty()) {
             return Err(EncodeError::missing("share_group", version));
+        }
+        if !flexible && !(!self.wants_depths) {
+            return Err(EncodeError::missing("wants_depths", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -65,6 +76,7 @@ impl DescribeLagsRequest {
         let mut value = Self::default();
         value.offsets = chance.array(|chance| LagOffset::draw(chance, version));
         value.share_group = chance.string();
+        value.wants_depths = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -12,6 +12,8 @@ pub struct DescribeLagsResponse {
     pub lags: Vec<DescribedLag>,
     pub delayed: Vec<DelayedRecords>,
     pub is_http_queue: bool,
+    pub has_safe_defaults: bool,
+    pub depths: Vec<QueueDepth>,
 }
 
 impl Default for DescribeLagsResponse {
@@ -23,6 +25,8 @@ impl Default for DescribeLagsResponse {
             lags: Default::default(),
             delayed: Default::default(),
             is_http_queue: Default::default(),
+            has_safe_defaults: Default::default(),
+            depths: Default::default(),
         }
     }
 }
@@ -41,6 +45,8 @@ impl DescribeLagsResponse {
                 match tag {
                     0 => value.delayed = inner.array(flexible, 13, |reader| DelayedRecords::read(reader, version))?,
                     1 => value.is_http_queue = inner.bool()?,
+                    2 => value.has_safe_defaults = inner.bool()?,
+                    3 => value.depths = inner.array(flexible, 13, |reader| QueueDepth::read(reader, version))?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -83,6 +89,21 @@ impl DescribeLagsResponse {
                     Ok(())
                 })?;
             }
+            if !(!self.has_safe_defaults) {
+                tags.add(2, |inner| {
+                    inner.bool(self.has_safe_defaults);
+                    Ok(())
+                })?;
+            }
+            if !(self.depths.is_empty()) {
+                tags.add(3, |inner| {
+                    inner.array_length(self.depths.len(), flexible)?;
+                    for element in &self.depths {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.delayed.is_empty()) {
@@ -90,6 +111,12 @@ impl DescribeLagsResponse {
         }
         if !flexible && !(!self.is_http_queue) {
             return Err(EncodeError::missing("is_http_queue", version));
+        }
+        if !flexible && !(!self.has_safe_defaults) {
+            return Err(EncodeError::missing("has_safe_defaults", version));
+        }
+        if !flexible && !(self.depths.is_empty()) {
+            return Err(EncodeError::missing("depths", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -106,6 +133,8 @@ impl DescribeLagsResponse {
         value.lags = chance.array(|chance| DescribedLag::draw(chance, version));
         value.delayed = chance.array(|chance| DelayedRecords::draw(chance, version));
         value.is_http_queue = chance.bool();
+        value.has_safe_defaults = chance.bool();
+        value.depths = chance.array(|chance| QueueDepth::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -239,6 +268,65 @@ impl DelayedRecords {
         value.partition = chance.i32();
         value.records = chance.i64();
         value.first_offset = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `QueueDepth`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct QueueDepth {
+    pub topic: String,
+    pub partition: i32,
+    pub records: i64,
+}
+
+impl Default for QueueDepth {
+    fn default() -> Self {
+        Self { topic: Default::default(), partition: Default::default(), records: Default::default() }
+    }
+}
+
+impl QueueDepth {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.topic = reader.string(flexible)?;
+        value.partition = reader.i32()?;
+        value.records = reader.i64()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.topic, flexible)?;
+        writer.i32(self.partition);
+        writer.i64(self.records);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl QueueDepth {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.topic = chance.string();
+        value.partition = chance.i32();
+        value.records = chance.i64();
         let _ = (&chance, version);
         value
     }

@@ -71,6 +71,7 @@ pub struct RecordToSettle {
     pub outcome: i8,
     pub duration_ms: i64,
     pub reason: String,
+    pub last_offset: i64,
 }
 
 impl Default for RecordToSettle {
@@ -83,6 +84,7 @@ impl Default for RecordToSettle {
             outcome: Default::default(),
             duration_ms: -1,
             reason: Default::default(),
+            last_offset: Default::default(),
         }
     }
 }
@@ -101,8 +103,10 @@ impl RecordToSettle {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.last_offset = inner.i64()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -120,7 +124,17 @@ impl RecordToSettle {
         writer.i64(self.duration_ms);
         writer.string(&self.reason, flexible)?;
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.last_offset == Default::default()) {
+                tags.add(0, |inner| {
+                    inner.i64(self.last_offset);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.last_offset == Default::default()) {
+            return Err(EncodeError::missing("last_offset", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -138,6 +152,7 @@ impl RecordToSettle {
         value.outcome = chance.i8();
         value.duration_ms = chance.i64();
         value.reason = chance.string();
+        value.last_offset = chance.i64();
         let _ = (&chance, version);
         value
     }

@@ -11,6 +11,7 @@ pub struct ShareGroupHeartbeatRequest {
     pub member_epoch: i32,
     pub rack_id: Option<String>,
     pub subscribed_topic_names: Option<Vec<String>>,
+    pub is_from_highwater: bool,
 }
 
 impl Default for ShareGroupHeartbeatRequest {
@@ -21,6 +22,7 @@ impl Default for ShareGroupHeartbeatRequest {
             member_epoch: Default::default(),
             rack_id: None,
             subscribed_topic_names: None,
+            is_from_highwater: Default::default(),
         }
     }
 }
@@ -37,8 +39,10 @@ impl ShareGroupHeartbeatRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    100 => value.is_from_highwater = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -71,7 +75,14 @@ impl ShareGroupHeartbeatRequest {
             }
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.is_from_highwater) {
+                tags.add(100, |inner| {
+                    inner.bool(self.is_from_highwater);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
         }
         let _ = (flexible, version);
         Ok(())
@@ -87,6 +98,7 @@ impl ShareGroupHeartbeatRequest {
         value.member_epoch = chance.i32();
         value.rack_id = chance.option(true, |chance| chance.string());
         value.subscribed_topic_names = chance.option(true, |chance| chance.array(|chance| chance.string()));
+        value.is_from_highwater = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -166,7 +166,7 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         ("absent", "*"),
         "Highwater adds headers to a dead letter that Kafka does not write. `__dlq.errors.topic.id` holds the id of \
         the original topic, and `__dlq.errors.copy` says whether the dead letter contains a copy of the record. \
-        Highwater needs both to [resend the record](../build/queues.md#resend-dead-letters).",
+        Highwater needs both to [resend the record](../build/dead-letters.md#resend-from-the-topic).",
     ),
     design(
         ACKNOWLEDGE,

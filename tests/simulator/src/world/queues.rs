@@ -9,8 +9,8 @@ use highwater_core::controller::image::ResourceType;
 use highwater_core::group::{self, ReportedQueue};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{
-    Action, Batches, Claim, Generation, Holder, Limits, LockTime, Mode, Origin, QueueId, QueueReply, Read, Settlement,
-    Verdict,
+    Action, Batches, Claim, FailedRange, Generation, Holder, Limits, LockTime, Mode, Origin, QueueId, QueueReply, Read,
+    Settlement, Verdict,
 };
 use highwater_core::{controller, data};
 use highwater_node::{Node, coordinator_partition};
@@ -24,7 +24,7 @@ use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::record::{Record, records};
 
 use super::reads::Fetched;
-use super::{Meanwhile, SECOND, World};
+use super::{MOMENT_MS, Meanwhile, SECOND, World};
 use crate::ledger::Violation;
 use crate::pending_request::{Outcome, PendingRequest};
 use crate::queue_history::{Job, Moment};
@@ -313,7 +313,10 @@ impl World {
             let partitions =
                 vec![AlterShareGroupOffsetsRequestPartition { partition_index: queue.partition, start_offset: 0 }];
             let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name, partitions }];
-            group::Request::ResetQueues(AlterShareGroupOffsetsRequest { group_id, topics }, Default::default())
+            group::Request::ResetQueues(
+                AlterShareGroupOffsetsRequest { group_id, topics, ..Default::default() },
+                Default::default(),
+            )
         };
         Some(Replacing { pending: self.ask_coordinator(&queue.group, request)?, generations })
     }
@@ -341,6 +344,15 @@ impl World {
         let Some(pending) = self.ask_coordinator(&queue.group, request) else { return Ok(None) };
         let Some(group::Reply::DescribeQueues(queues)) = self.response(pending)? else { return Ok(None) };
         Ok(queues.into_iter().find(|one| Some(&one.topic) == topic.as_ref() && one.partition == queue.partition))
+    }
+
+    /// Asks the coordinator which failed records it has stored. Returns `None` if it does not answer.
+    fn failed_records(&mut self, queue: &QueueId) -> Result<Option<Vec<FailedRange>>, Violation> {
+        let request = group::Request::DescribeFailures { group: queue.group.clone(), max_bytes: usize::MAX };
+        let Some(pending) = self.ask_coordinator(&queue.group, request) else { return Ok(None) };
+        let Some(group::Reply::DescribeFailures(reports)) = self.response(pending)? else { return Ok(None) };
+        let report = reports.into_iter().find(|report| report.partition == place_of(queue));
+        Ok(Some(report.map(|report| report.ranges).unwrap_or_default()))
     }
 
     /// Accepts records until the coordinator shows no lag. Returns their values, and the generation of the queue.
@@ -383,10 +395,18 @@ impl World {
     }
 
     /// Drains a queue that began at the beginning of its log, and checks that it has finished every committed record.
-    pub(super) fn settle_queue(&mut self, queue: &Arc<QueueId>, has_dead_letters: bool) -> Result<(), Violation> {
+    pub fn settle_queue(&mut self, queue: &Arc<QueueId>) -> Result<(), Violation> {
         let (_, generation) = self.drain_queue(queue)?;
         let host = self.led(place_of(queue))?;
         let records = self.records(host, place_of(queue), Meanwhile::Idle)?;
-        self.queue_history.judge((queue, generation), has_dead_letters, records)
+
+        let until = self.now_us + DRAIN_US;
+        while self.now_us < until {
+            if let Some(failed) = self.failed_records(queue)? {
+                return self.queue_history.judge((queue, generation), &failed, records);
+            }
+            self.live(MOMENT_MS)?;
+        }
+        Err(Violation(format!("the coordinator does not report the failed records of {queue:?}")))
     }
 }

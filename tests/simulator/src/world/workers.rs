@@ -176,7 +176,7 @@ impl World {
         for queue in self.all_queues() {
             // The host may not have noticed the damage.
             if !self.is_scheduled && !self.rotten.contains_key(&place_of(&queue)) {
-                self.settle_queue(&queue, queue.group == CAREFUL)?;
+                self.settle_queue(&queue)?;
             }
         }
         // The followers of the coordinators learn of the last commit.

@@ -461,3 +461,17 @@ fn s28_delayed_records_hold_back_no_others_and_are_not_lost() {
         ensure(count == 3000, &format!("{count} of 3000 delayed records are delivered"))
     });
 }
+
+/// A group without a dead-letter topic dropped the records that it gave up.
+#[test]
+fn s29_failed_records_outlast_their_leader_and_their_coordinator() {
+    check(&[(Core::FailedRecordsUnsaved, "lost")], |world, queue, x| {
+        write(world, x, "a b c")?;
+        let jobs = world.take(queue, 2)?;
+        ensure(world.settle_all(LEADER, jobs, &queue::Verdict::Reject("bad".to_owned()))?, "it is not confirmed")?;
+
+        world.lead(x, THIRD)?;
+        world.lead(world.coordinator_of_group(GROUP), LEADER)?;
+        world.settle_queue(queue)
+    });
+}

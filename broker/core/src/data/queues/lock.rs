@@ -121,7 +121,7 @@ impl QueueState {
             }
             if is_old && span.not_before != RESENT {
                 self.take_out(&span);
-                self.give_up(span, DropReason::Age, TOO_OLD);
+                self.give_up(span, DropReason::Age, TOO_OLD, at.earliest());
                 continue;
             }
 

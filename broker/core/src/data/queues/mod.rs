@@ -3,6 +3,7 @@
 //! Invariant: a record below a queue's end is finished, unless the queue lists it.
 
 mod delayed;
+mod failed;
 mod lock;
 mod messages;
 mod running;
@@ -77,7 +78,7 @@ impl Queues {
             "a caller of kind {origin:?} uses the queue of {group} (queue rule 9)"
         );
 
-        if origin == Origin::Http && loads {
+        if origin.is_own_tool() && loads {
             queue.loader = origin;
         }
         queue.decide(origin, &cluster, action, token, &mut step);

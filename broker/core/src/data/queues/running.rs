@@ -218,7 +218,7 @@ impl RunningQueue {
             Action::DeadLetters => QueueReply::DeadLetters(state.dead_letters(at.epoch)),
             Action::DeadLettersDone { generation, offsets, are_dropped } => {
                 if generation == state.generation {
-                    state.finish_dead_letters(&offsets, are_dropped);
+                    state.finish_dead_letters(&offsets, are_dropped, at.earliest());
                 }
                 QueueReply::Done
             }
@@ -294,6 +294,7 @@ impl RunningQueue {
         debug_assert!(self.messages.saved <= state.changes, "a change is confirmed that no save held (queue rule 2)");
 
         state.delayed.confirm(self.messages.saved);
+        state.failed.confirm(self.messages.saved);
         while let Some(UnsavedReply { token, reply, .. }) =
             self.unsaved.pop_front_if(|unsaved| unsaved.change <= self.messages.saved)
         {

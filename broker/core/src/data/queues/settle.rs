@@ -46,7 +46,14 @@ impl QueueState {
         claim: &Claim,
         at: &LeaderContext<'_>,
     ) -> Result<(), QueueError> {
-        let Claim::Locked(LockId { generation, term, holder }, verdict) = claim else { return self.send_again(offset) };
+        let (LockId { generation, term, holder }, verdict) = match claim {
+            Claim::Locked(lock, verdict) => (lock, verdict),
+            Claim::Resend(_) => return self.send_again(offset),
+            Claim::Discard(last) => {
+                self.forget_failed(offset, last.0);
+                return Ok(());
+            }
+        };
         if *generation != self.generation {
             return Err(wrong_state(format!("the group was reset after it handed out offset {offset}")));
         }
@@ -106,8 +113,8 @@ impl QueueState {
                     self.change();
                     self.window.insert(Span { not_before: (*not_before).max(0), ..attempted });
                 }
-                Verdict::Reject(reason) => self.give_up(attempted, DropReason::Rejected, reason),
-                Verdict::Expired => self.give_up(span, DropReason::Age, TOO_OLD),
+                Verdict::Reject(reason) => self.give_up(attempted, DropReason::Rejected, reason, at.earliest()),
+                Verdict::Expired => self.give_up(span, DropReason::Age, TOO_OLD, at.earliest()),
                 Verdict::Return => self.window.insert(Span { state: SpanState::Available, ..span }),
                 Verdict::Renew(time) => self.renew(span, holder, *time, at),
             }
@@ -123,6 +130,7 @@ impl QueueState {
     fn finish(&mut self, offset: i64) -> Result<(), QueueError> {
         let end = self.end.ok_or_else(|| not_held(offset))?;
         if offset < end {
+            self.forget_failed(offset, offset);
             // The number of the next change, if this is one.
             let was_delayed = self.delayed.remove(offset, self.changes + 1).is_some();
             let was_in_window = !self.window.remove(offset, offset, |_| true).is_empty();
@@ -149,6 +157,8 @@ impl QueueState {
     fn send_again(&mut self, offset: i64) -> Result<(), QueueError> {
         let is_in_window = self.window.within(offset, offset).any(|span| !span.is_dead());
         if is_in_window || self.delayed.has(offset) || self.end.is_none_or(|end| offset >= end) {
+            // A merged range may have unfinished records.
+            self.forget_failed(offset, offset);
             return Ok(());
         }
         if self.delayed.is_full() {
@@ -158,6 +168,7 @@ impl QueueState {
             return Err(QueueError::new(ErrorCode::PolicyViolation, message));
         }
         self.window.remove(offset, offset, Span::is_dead);
+        self.forget_failed(offset, offset);
         self.resend(offset);
         Ok(())
     }

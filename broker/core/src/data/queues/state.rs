@@ -3,12 +3,13 @@
 use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
 
 use super::delayed::Delayed;
+use super::failed::Failed;
 use super::window::{RESENT, Span, SpanState, Window};
 use crate::delayed_budget::DelayedBudget;
 use crate::machine::LeaderContext;
 use crate::queue::{
-    DeadLetters, DeadRecord, DelayedRecord, DropReason, Generation, Loaded, LogState, MAX_REASON_BYTES, Origin,
-    QueueSettings, Save, Start, StoredQueue,
+    DeadLetters, DeadRecord, DelayedRecord, DropReason, FailedRange, Generation, Loaded, LogState, MAX_REASON_BYTES,
+    Origin, QueueSettings, Save, Start, StoredQueue,
 };
 use crate::view::View;
 
@@ -29,6 +30,7 @@ pub(super) struct QueueState {
     pub(super) end: Option<i64>,
     pub(super) window: Window,
     pub(super) delayed: Delayed,
+    pub(super) failed: Failed,
     /// Counts the changes that have to be saved.
     pub(super) changes: u64,
     /// The change that must be saved before anything is handed out (queue rule 7).
@@ -49,7 +51,8 @@ impl QueueState {
             settings,
             end: None,
             window: Window::load(unfinished),
-            delayed: Delayed::load(loaded.delayed, budget),
+            delayed: Delayed::load(loaded.delayed, budget.clone()),
+            failed: Failed::load(loaded.failed, budget),
             changes: 0,
             began: 0,
             next_timeout: None,
@@ -80,7 +83,11 @@ impl QueueState {
     pub(super) fn save(&self, term: LeaderEpoch) -> Save {
         let (delayed, undelayed) = self.delayed.save();
         let queue = StoredQueue { end: self.end.unwrap_or(-1), epoch: term.0, unfinished: self.window.save() };
-        Save { generation: self.generation, queue, delayed, undelayed }
+        let (mut failed, no_longer_failed) = self.failed.save();
+        if planted!(FailedRecordsUnsaved) {
+            failed.clear();
+        }
+        Save { generation: self.generation, queue, delayed, undelayed, failed, no_longer_failed }
     }
 
     pub(super) fn begin(&mut self, start: Offset) {
@@ -98,6 +105,7 @@ impl QueueState {
         for offset in self.delayed.within(lost.0.., usize::MAX) {
             self.delayed.remove(offset, self.changes);
         }
+        self.failed.remove(lost.0, i64::MAX, self.changes);
 
         debug_assert!(
             self.window.all().all(|span| span.last < lost.0) && self.delayed.within(lost.0.., 1).is_empty(),
@@ -138,6 +146,7 @@ impl QueueState {
     /// Drops what the log no longer has. Locked records stay, since their holders have them.
     pub(super) fn trim(&mut self, log_start: Offset) {
         let Some(end) = self.end else { return };
+        self.forget_failed(0, log_start.0 - 1);
         let removed = self.window.remove(0, log_start.0 - 1, Span::is_available);
         let in_window: usize = removed.iter().map(Span::records).sum();
         let delayed = self.delayed.within(..log_start.0, self.room());
@@ -201,7 +210,7 @@ impl QueueState {
         span.attempts = span.attempts.saturating_add(1);
         if self.settings.attempt_limit.is_some_and(|limit| span.attempts >= limit) {
             let reason = format!("no attempts left: {reason}");
-            return self.give_up(span, DropReason::Attempts, reason.trim_end_matches(": "));
+            return self.give_up(span, DropReason::Attempts, reason.trim_end_matches(": "), wall);
         }
 
         let doublings = (span.attempts - 1).min(32);
@@ -229,18 +238,39 @@ impl QueueState {
         self.delay(&Span::new(offset, offset), RESENT);
     }
 
-    /// Makes dead letters of records that were removed from the window, or drops them.
-    pub(super) fn give_up(&mut self, span: Span, why: DropReason, reason: &str) {
+    /// Makes dead letters of records that were removed from the window.
+    pub(super) fn give_up(&mut self, span: Span, why: DropReason, reason: &str, wall: Timestamp) {
         self.change();
+        let reason = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES + REASON_PREFIX_BYTES)];
         if self.settings.dead_letters.is_none() {
             // A subscription's request may fail after its settings have changed.
             if why == DropReason::Rejected && !self.settings.may_drop {
                 return self.window.insert(Span { state: SpanState::Available, ..span });
             }
-            return self.count_dropped(why, span.records() as u64);
+            return self.keep_failed(&span, why, reason, wall);
         }
-        let reason = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES + REASON_PREFIX_BYTES)];
         self.window.insert(Span { state: SpanState::Dead(reason.into()), not_before: 0, ..span });
+    }
+
+    /// Counts records that get no letter, and keeps their offsets. One save has that and their end (queue rule 11).
+    fn keep_failed(&mut self, span: &Span, why: DropReason, reason: &str, wall: Timestamp) {
+        self.count_dropped(why, span.records() as u64);
+        if !self.settings.keeps_failed {
+            return;
+        }
+
+        let Span { first, last, attempts, .. } = *span;
+        let range =
+            FailedRange { first, last, attempts, failed_at: wall.0, reason: reason.to_owned(), merged_records: 0 };
+        self.failed.insert(range, self.changes);
+    }
+
+    /// Forgets the failed records between two offsets.
+    pub(super) fn forget_failed(&mut self, first: i64, last: i64) {
+        // The number of the next change, if this is one.
+        if self.failed.remove(first, last, self.changes + 1) {
+            self.change();
+        }
     }
 
     pub(super) fn count_dropped(&mut self, why: DropReason, records: u64) {
@@ -262,14 +292,12 @@ impl QueueState {
         DeadLetters { generation: self.generation, term, records }
     }
 
-    pub(super) fn finish_dead_letters(&mut self, offsets: &[i64], are_dropped: bool) {
+    pub(super) fn finish_dead_letters(&mut self, offsets: &[i64], are_dropped: bool, wall: Timestamp) {
         for offset in offsets {
-            if self.window.remove(*offset, *offset, Span::is_dead).is_empty() {
-                continue;
-            }
+            let Some(span) = self.window.remove(*offset, *offset, Span::is_dead).pop() else { continue };
             self.change();
-            if are_dropped {
-                self.count_dropped(DropReason::DeadLetter, 1);
+            if are_dropped && let SpanState::Dead(reason) = &span.state {
+                self.keep_failed(&span, DropReason::DeadLetter, reason, wall);
             }
         }
     }

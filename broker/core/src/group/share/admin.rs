@@ -25,11 +25,13 @@ use crate::group::consumer::GroupError;
 use crate::group::records::within_limit;
 use crate::group::{Decision, GroupMachine, ReportedQueue};
 use crate::machine::LeaderContext;
-use crate::queue::{Origin, QueueId, StoredQueue};
+use crate::queue::{Origin, QueueId, StoredQueue, shorten};
 use crate::record::Change;
 
 /// The start offset of a queue that has not begun.
 const NOT_BEGUN: i64 = -1;
+/// Failed records may take one part in so many of the entry of a reset.
+const FAILED_PARTS: usize = 4;
 
 impl GroupMachine {
     pub(in crate::group) fn describe_share(&self, group_id: String, image: &Image) -> DescribedGroup {
@@ -52,15 +54,26 @@ impl GroupMachine {
         }
     }
 
+    /// Returns who has created each of the share groups that exist.
+    pub(in crate::group) fn origins(&self, ids: Vec<String>) -> BTreeMap<String, Origin> {
+        let mut origins = BTreeMap::new();
+        for id in ids {
+            if let Ok(Some(group)) = self.share_group(&id) {
+                origins.insert(id, group.origin());
+            }
+        }
+        origins
+    }
+
     /// Returns the state of every partition of the topics that a group uses.
     pub(in crate::group) fn report_queues(&self, id: &str, image: &Image, wall: Timestamp) -> Vec<ReportedQueue> {
         let Ok(Some(group)) = self.share_group(id) else { return Vec::new() };
-        let origin = Origin::try_from(group.value.origin).unwrap_or_default();
+        let origin = group.origin();
 
         // A receive stops at the first partitions with records. The others have a backlog too, unless the group begins at the end.
         let reset = image.settings(ResourceType::Group, id).get("share.auto.offset.reset");
         let begins_at_end = reset.is_some_and(|reset| reset.trim().eq_ignore_ascii_case("latest"));
-        let has_backlog = origin == Origin::Http && !begins_at_end;
+        let has_backlog = origin.is_own_tool() && !begins_at_end;
 
         let queues = self.queues_of(id);
         let mut topics: Vec<_> = queues.topics().filter_map(|topic_id| image.topic_by_id(topic_id)).collect();
@@ -134,7 +147,8 @@ impl GroupMachine {
             responses.push(AlterShareGroupOffsetsResponseTopic { topic_name, topic_id, partitions });
         }
 
-        let verdict = self.write_resets(&request.group_id, &starts, at, out);
+        let origin = Origin::of_client(request.is_from_highwater, image);
+        let verdict = self.write_resets(&request.group_id, origin, &starts, at, out);
         if verdict.is_err() {
             responses.clear();
         }
@@ -145,6 +159,7 @@ impl GroupMachine {
     fn write_resets(
         &mut self,
         id: &str,
+        origin: Origin,
         starts: &BTreeMap<PartitionId, StoredQueue>,
         at: &LeaderContext<'_>,
         out: &mut Decision,
@@ -155,7 +170,7 @@ impl GroupMachine {
         let mut changes = Vec::new();
         if self.idle_share_group(id, image)?.is_none() && !starts.is_empty() {
             check_id(id)?;
-            changes.extend(ShareGroup::new(id, Origin::Members, generation, image).records(id));
+            changes.extend(ShareGroup::new(id, origin, generation, image).records(id));
         }
 
         let queues = self.queues_of(id);
@@ -176,7 +191,17 @@ impl GroupMachine {
             let delayed = queues.delayed(*partition).into_iter().flat_map(|delayed| delayed.range(..start.end));
             delayed.map(|(offset, value)| Change::delayed(id, (*partition, generation), *offset, Some(value)))
         });
-        let changes = changes.into_iter().chain(resets).chain(kept);
+        // Failed records after the new start are delivered again anyway (queue rule 11).
+        let failed_bytes = queues.bytes_per_failed_queue(at.config.max_message_bytes / FAILED_PARTS);
+        let mut failed = Vec::new();
+        for (partition, start) in starts {
+            let before: Vec<_> = queues.failed(*partition).filter_map(|range| range.within(0, start.end - 1)).collect();
+            for range in shorten(before.iter(), failed_bytes) {
+                failed.push(Change::failed(id, (*partition, generation), range.first, Some(&range)));
+            }
+        }
+
+        let changes = changes.into_iter().chain(resets).chain(kept).chain(failed);
         let Some(changes) = within_limit(changes, at.config.max_message_bytes) else {
             let message = format!(
                 "{} partitions and their delayed records do not fit into one entry: send several requests, or reset to \
@@ -278,12 +303,14 @@ fn report_queue(
     let mut start = state.start();
     let mut due_records: i64 = 0;
     let mut later_records: i64 = 0;
+    let mut backing_off: i64 = 0;
     for (offset, record) in queues.delayed(id).into_iter().flatten() {
         if record.not_before <= wall.0 {
             start = start.min(*offset);
             due_records += 1;
         } else {
             later_records += 1;
+            backing_off += i64::from(record.attempts > 0);
         }
     }
 
@@ -294,6 +321,7 @@ fn report_queue(
         end: state.end,
         waiting: state.unfinished_records().saturating_add(due_records),
         delayed: later_records,
+        backing_off,
         first_unfinished: first_unfinished(queues, id),
         origin,
         leader_epoch: state.epoch.max(0),

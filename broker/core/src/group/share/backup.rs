@@ -11,17 +11,20 @@ use super::{ShareGroup, check_id};
 use crate::controller::image::Image;
 use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset, SavedQueue};
 use crate::machine::LeaderContext;
-use crate::queue::{DelayedRecord, Fence, Origin, QueueId, StoredQueue};
+use crate::queue::{DelayedRecord, Fence, Origin, QueueId, StoredQueue, shorten};
 use crate::record::Change;
 
 /// A whole queue has to fit into one entry when it comes back.
 const SAVED_QUEUE_BYTES: usize = 64 * 1024;
+/// The same for the failed records of a group.
+const SAVED_FAILED_BYTES: usize = 512 * 1024;
 
 impl GroupMachine {
     /// Returns nothing if the group is no share group, or that of a deleted subscription.
     pub(in crate::group) fn back_up_queues(&self, id: &str, image: &Image) -> Option<SavedGroup> {
         let group = self.share_group(id).ok()?.filter(|group| !group.is_left_behind(id, image))?;
         let queues = self.queues_of(id);
+        let failed_bytes = queues.bytes_per_failed_queue(SAVED_FAILED_BYTES);
         let mut offsets = Vec::new();
         for topic in queues.topics().filter_map(|topic_id| image.topic_by_id(topic_id)) {
             offsets.extend(topic.partitions.iter().map(|partition| SavedOffset {
@@ -32,6 +35,7 @@ impl GroupMachine {
                 leader_epoch: -1,
                 metadata: String::new(),
                 queue: None,
+                failed: shorten(queues.failed((topic.id, partition.index)), failed_bytes),
             }));
         }
         Some(SavedGroup { id: id.to_owned(), share_origin: Some(group.value.origin), offsets })
@@ -73,7 +77,11 @@ impl GroupMachine {
             Ok(Some(group)) if group.differs_from(id, image) => return Restored::Later,
             Ok(Some(_)) => {}
             Ok(None) => {
-                let origin = if origin == i32::from(Origin::Http) { Origin::Http } else { Origin::Members };
+                let origin = match Origin::try_from(origin).unwrap_or_default() {
+                    Origin::Tools => Origin::of_receive(image),
+                    Origin::Http => Origin::Http,
+                    Origin::Members | Origin::Subscription => Origin::Members,
+                };
                 out.changes.extend(ShareGroup::new(id, origin, generation, image).records(id));
             }
         }
@@ -91,6 +99,9 @@ impl GroupMachine {
             for record in offset.queue.iter().flat_map(|whole| &whole.delayed) {
                 let value = DelayedRecordValue { attempts: record.attempts, not_before: record.not_before };
                 out.changes.push(Change::delayed(id, ((topic_id, partition), generation), record.offset, Some(&value)));
+            }
+            for range in offset.failed_below(queue.state.end, image) {
+                out.changes.push(Change::failed(id, ((topic_id, partition), generation), range.first, Some(&range)));
             }
             if queues.queue((topic_id, partition)).is_some_and(|old| old.fence != COPIED) {
                 out.replaced.push(QueueId { group: id.clone(), topic_id, partition });
@@ -114,7 +125,8 @@ impl GroupMachine {
         let queues = self.queues_of(&source.id);
         let mut unchanged = Restored::Done;
         source.offsets.retain(|offset| {
-            let Some(queue) = queues.queue((offset.topic_uuid(), offset.partition)) else { return true };
+            let partition = (offset.topic_uuid(), offset.partition);
+            let Some(queue) = queues.queue(partition) else { return true };
             let mut has_moved = queue.fence != COPIED;
             if planted!(CopyReplacesCommit) {
                 has_moved = false;
@@ -122,7 +134,9 @@ impl GroupMachine {
             if has_moved {
                 unchanged = Restored::Moved;
             }
-            !has_moved && queue.state.start() != offset.offset
+            let failed = offset.failed_below(queue.state.end, &at.cluster.image);
+            let is_same = queue.state.start() == offset.offset && queues.failed(partition).eq(&failed);
+            !has_moved && !is_same
         });
 
         if source.offsets.is_empty() {

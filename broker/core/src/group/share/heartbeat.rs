@@ -93,7 +93,8 @@ impl GroupMachine {
 
         let generation = self.next_generation(at);
         let known = self.groups.get(id).and_then(Group::as_share);
-        let new = ShareGroup::new(id, Origin::Members, generation, &at.cluster.image);
+        let origin = Origin::of_client(heartbeat.request.is_from_highwater, &at.cluster.image);
+        let new = ShareGroup::new(id, origin, generation, &at.cluster.image);
         let group = known.unwrap_or(&new);
         let queues = self.queues.of(id, known);
         let soft = self.soft.shares.entry(id.clone()).or_default();

@@ -10,6 +10,7 @@
 mod admin;
 mod assignor;
 mod backup;
+mod failed;
 mod heartbeat;
 mod queues;
 mod records;
@@ -87,11 +88,17 @@ impl ShareGroup {
 
     /// The group does not store when its last member left, so its last assignment stands for that.
     pub(super) fn last_use_without_members(&self) -> LastUse {
-        match Origin::try_from(self.value.origin).unwrap_or_default() {
-            Origin::Members => LastUse::At(Timestamp(self.value.assignment_timestamp)),
+        match self.origin() {
+            Origin::Tools if self.value.assignment_timestamp == 0 => LastUse::Unknown,
+            Origin::Members | Origin::Tools => LastUse::At(Timestamp(self.value.assignment_timestamp)),
             Origin::Http => LastUse::Unknown,
             Origin::Subscription => LastUse::Now,
         }
+    }
+
+    /// Returns who has created the group.
+    pub(super) fn origin(&self) -> Origin {
+        Origin::try_from(self.value.origin).unwrap_or_default()
     }
 
     /// Returns where the group was created.

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::ShareGroup;
 use super::records::QueueRecord;
 use crate::controller::image::{Image, ImagePosition, Topic};
-use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
+use crate::queue::{FailedRange, Fence, Generation, StoredQueue, StoredRange};
 use crate::record::Change;
 
 /// The fence of a queue that no leader has loaded. It is lower than any leader's.
@@ -26,6 +26,8 @@ const GROUP_BYTES: usize = 2048;
 const TOPIC_BYTES: isize = 256;
 const QUEUE_BYTES: isize = 4096;
 const RANGE_BYTES: isize = 128;
+/// The same for a range of failed records, with its reason.
+const FAILED_BYTES: isize = 384;
 
 /// The delayed records of one generation of a queue, by offset.
 pub(super) type DelayedByOffset = BTreeMap<i64, DelayedRecordValue>;
@@ -55,6 +57,7 @@ struct GroupRecords {
     queues: BTreeMap<PartitionId, Queue>,
     ranges: BTreeMap<(PartitionId, Generation), Ranges>,
     delayed: BTreeMap<(PartitionId, Generation), DelayedByOffset>,
+    failed: BTreeMap<(PartitionId, Generation), BTreeMap<i64, FailedRange>>,
 }
 
 /// The records of one group id, as seen by the group that has this id now.
@@ -118,6 +121,9 @@ impl StoredQueues {
             QueueRecord::Delayed(partition, generation, offset, value) => {
                 RANGE_BYTES * set_within(&mut records.delayed, (partition, generation), offset, value)
             }
+            QueueRecord::Failed(partition, generation, first, range) => {
+                FAILED_BYTES * set_within(&mut records.failed, (partition, generation), first, range)
+            }
         };
         self.record_bytes = self.record_bytes.saturating_add_signed(growth);
 
@@ -125,6 +131,7 @@ impl StoredQueues {
             && records.queues.is_empty()
             && records.ranges.is_empty()
             && records.delayed.is_empty()
+            && records.failed.is_empty()
         {
             self.by_group.remove(&id);
         }
@@ -155,7 +162,10 @@ impl StoredQueues {
             let delayed = records.delayed.iter().flat_map(move |(queue, delayed)| {
                 delayed.iter().map(move |(offset, value)| Change::delayed(id, *queue, *offset, Some(value)))
             });
-            topics.chain(queues).chain(ranges).chain(delayed)
+            let failed = records.failed.iter().flat_map(move |(queue, ranges)| {
+                ranges.values().map(move |range| Change::failed(id, *queue, range.first, Some(range)))
+            });
+            topics.chain(queues).chain(ranges).chain(delayed).chain(failed)
         })
     }
 
@@ -166,6 +176,7 @@ impl StoredQueues {
             queues: BTreeMap::new(),
             ranges: BTreeMap::new(),
             delayed: BTreeMap::new(),
+            failed: BTreeMap::new(),
         };
         GroupQueues { records: self.by_group.get(id).unwrap_or(&NONE), generation: group.map(ShareGroup::generation) }
     }
@@ -220,6 +231,22 @@ impl<'a> GroupQueues<'a> {
         self.records.delayed.get(&(partition, self.queue(partition)?.generation))
     }
 
+    /// Returns the failed records that a queue keeps, in ascending order.
+    pub(super) fn failed(self, partition: PartitionId) -> impl DoubleEndedIterator<Item = &'a FailedRange> {
+        let ranges = self.queue(partition).and_then(|queue| self.records.failed.get(&(partition, queue.generation)));
+        ranges.into_iter().flat_map(BTreeMap::values)
+    }
+
+    /// Returns the number of queues that keep failed records.
+    pub(super) fn failed_queues(self) -> usize {
+        self.records.failed.keys().filter(|queue| !self.is_replaced(**queue)).count()
+    }
+
+    /// Divides a size among the queues that keep failed records.
+    pub(super) fn bytes_per_failed_queue(self, bytes: usize) -> usize {
+        bytes / self.failed_queues().max(1)
+    }
+
     /// Returns the state of a partition that has no queue yet. One that was added after the group began to use its topic
     /// begins at 0, or the group would skip its first records.
     fn first_state(self, (topic_id, partition): PartitionId) -> StoredQueue {
@@ -238,11 +265,12 @@ impl<'a> GroupQueues<'a> {
 
     /// Returns tombstones for the records that do not count.
     pub(super) fn leftovers(self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
-        let GroupRecords { topics, queues, ranges, delayed } = self.records;
+        let GroupRecords { topics, queues, ranges, delayed, failed } = self.records;
         let topics = topics.keys().filter(move |topic_id| self.topic(**topic_id).is_none());
         let queues = queues.keys().filter(move |partition| self.queue(**partition).is_none());
         let ranges = ranges.iter().filter(move |(queue, _)| self.is_replaced(**queue));
         let delayed = delayed.iter().filter(move |(queue, _)| self.is_replaced(**queue));
+        let failed = failed.iter().filter(move |(queue, _)| self.is_replaced(**queue));
 
         let topics = topics.map(move |topic_id| Change::share_topic(id, *topic_id, None));
         let queues = queues.map(move |partition| Change::queue(id, *partition, None));
@@ -251,7 +279,9 @@ impl<'a> GroupQueues<'a> {
         let delayed = delayed.flat_map(move |(queue, delayed)| {
             delayed.keys().map(move |offset| Change::delayed(id, *queue, *offset, None))
         });
-        topics.chain(queues).chain(ranges).chain(delayed)
+        let failed = failed
+            .flat_map(move |(queue, ranges)| ranges.keys().map(move |first| Change::failed(id, *queue, *first, None)));
+        topics.chain(queues).chain(ranges).chain(delayed).chain(failed)
     }
 
     fn is_replaced(self, (partition, generation): (PartitionId, Generation)) -> bool {

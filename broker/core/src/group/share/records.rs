@@ -1,13 +1,14 @@
 //! The records of share groups and their queues.
 
 use highwater_protocol::coordinator_record::{
-    DelayedRecordKey, DelayedRecordValue, Key, QueueKey, QueueRangeKey, QueueRangeValue, QueueValue, ShareGroupKey,
-    ShareGroupValue, ShareMemberKey, ShareMemberValue, ShareTopicKey, ShareTopicValue,
+    DelayedRecordKey, DelayedRecordValue, FailedRangeKey, FailedRangeValue, Key, QueueKey, QueueRangeKey,
+    QueueRangeValue, QueueValue, ShareGroupKey, ShareGroupValue, ShareMemberKey, ShareMemberValue, ShareTopicKey,
+    ShareTopicValue,
 };
 use highwater_protocol::ids::PartitionId;
 use uuid::Uuid;
 
-use crate::queue::{Generation, StoredRange};
+use crate::queue::{FailedRange, Generation, StoredRange};
 use crate::record::Change;
 
 /// The only version of all these values.
@@ -26,6 +27,7 @@ pub(in crate::group) enum QueueRecord {
     Queue(PartitionId, Option<QueueValue>),
     Range(PartitionId, Generation, i64, Option<StoredRange>),
     Delayed(PartitionId, Generation, i64, Option<DelayedRecordValue>),
+    Failed(PartitionId, Generation, i64, Option<FailedRange>),
 }
 
 impl ShareRecord {
@@ -62,6 +64,20 @@ impl ShareRecord {
                 let generation = Generation { term: key.generation_term, offset: key.generation_offset };
                 let partition = (key.topic_id, key.partition);
                 let record = QueueRecord::Delayed(partition, generation, key.offset, change.decoded_value());
+                (key.group_id, Self::Queues(record))
+            }
+            FailedRangeKey::KIND => {
+                let key: FailedRangeKey = change.decoded_key();
+                let generation = Generation { term: key.generation_term, offset: key.generation_offset };
+                let range = change.decoded_value().map(|value: FailedRangeValue| FailedRange {
+                    first: key.first,
+                    last: value.last,
+                    attempts: value.attempts,
+                    failed_at: value.failed_at,
+                    reason: value.reason,
+                    merged_records: value.merged_records,
+                });
+                let record = QueueRecord::Failed((key.topic_id, key.partition), generation, key.first, range);
                 (key.group_id, Self::Queues(record))
             }
             _ => return None,
@@ -106,6 +122,30 @@ impl Change {
             attempts: range.attempts,
             not_before: range.not_before,
             dead_reason: range.dead.clone(),
+        });
+        Self::new(&key, value.as_ref().zip(Some(VERSION)))
+    }
+
+    pub(super) fn failed(
+        group: &str,
+        ((topic_id, partition), generation): (PartitionId, Generation),
+        first: i64,
+        range: Option<&FailedRange>,
+    ) -> Self {
+        let key = FailedRangeKey {
+            group_id: group.to_owned(),
+            topic_id,
+            partition,
+            generation_term: generation.term,
+            generation_offset: generation.offset,
+            first,
+        };
+        let value = range.map(|range| FailedRangeValue {
+            last: range.last,
+            attempts: range.attempts,
+            failed_at: range.failed_at,
+            reason: range.reason.clone(),
+            merged_records: range.merged_records,
         });
         Self::new(&key, value.as_ref().zip(Some(VERSION)))
     }

@@ -14,8 +14,8 @@ use crate::group::{Decision, GroupMachine};
 use crate::machine::LeaderContext;
 use crate::memory::MemoryRoom;
 use crate::queue::{
-    DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
-    StoreResult,
+    DelayedRecord, FailedRange, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation,
+    StoreRequest, StoreResult,
 };
 use crate::record::Change;
 
@@ -45,6 +45,8 @@ struct ChangedQueue {
     queue: Queue,
     /// The delayed records that change, by offset. `None` removes one.
     delayed: BTreeMap<i64, Option<DelayedRecordValue>>,
+    /// The same for the ranges of failed records, by their first offset.
+    failed: BTreeMap<i64, Option<FailedRange>>,
 }
 
 impl GroupMachine {
@@ -124,7 +126,7 @@ impl<'a> StoreDraft<'a> {
         match (group, caller) {
             // Either the group is about to be removed, or the image is about to change.
             (Some(group), _) if group.differs_from(id, self.image) => Ok(None),
-            (_, Origin::Members | Origin::Http) if is_subscription => Err(taken_by_subscription(id)),
+            (_, Origin::Members | Origin::Http | Origin::Tools) if is_subscription => Err(taken_by_subscription(id)),
             (Some(_), Origin::Subscription) if !is_subscription => Err(no_group(format!(
                 "Group {id} has other consumers: delete it, or create the subscription under another name."
             ))),
@@ -161,12 +163,19 @@ impl<'a> StoreDraft<'a> {
         }
 
         let delayed = self.delayed(&id);
-        self.items += delayed.len();
+        let failed = self.failed(&id);
+        self.items += delayed.len() + failed.len();
         let subscription =
             if origin == i32::from(Origin::Subscription) { self.image.subscription(&id.group) } else { None };
         let subscription_id = subscription.map(|subscription| subscription.id.as_bytes().to_vec()).unwrap_or_default();
-        let loaded =
-            Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed, subscription_id };
+        let loaded = Loaded {
+            generation: queue.generation,
+            origin,
+            queue: queue.state.clone(),
+            delayed,
+            subscription_id,
+            failed,
+        };
 
         queue.fence = fence;
         self.set(id, queue);
@@ -184,11 +193,16 @@ impl<'a> StoreDraft<'a> {
         for reason in save.queue.unfinished.iter_mut().filter_map(|range| range.dead.as_mut()) {
             reason.truncate(reason.floor_char_boundary(REASON_BYTES));
         }
-        self.items += save.delayed.len() + save.undelayed.len();
+        self.items += save.delayed.len() + save.undelayed.len() + save.failed.len() + save.no_longer_failed.len();
         let changed = self.set(id, Queue { generation: save.generation, fence, state: save.queue });
         changed.delayed.extend(save.undelayed.into_iter().map(|offset| (offset, None)));
         for DelayedRecord { offset, attempts, not_before } in save.delayed {
             changed.delayed.insert(offset, Some(DelayedRecordValue { attempts, not_before }));
+        }
+        changed.failed.extend(save.no_longer_failed.into_iter().map(|first| (first, None)));
+        for mut range in save.failed {
+            range.reason.truncate(range.reason.floor_char_boundary(REASON_BYTES));
+            changed.failed.insert(range.first, Some(range));
         }
         StoreResult::Saved(())
     }
@@ -242,16 +256,27 @@ impl<'a> StoreDraft<'a> {
         records
     }
 
+    fn failed(&self, id: &QueueId) -> Vec<FailedRange> {
+        let stored = self.stored(&id.group).failed((id.topic_id, id.partition));
+        let mut by_first: BTreeMap<i64, Option<FailedRange>> =
+            stored.map(|range| (range.first, Some(range.clone()))).collect();
+        if let Some(changed) = self.queues.get(id) {
+            by_first.extend(changed.failed.clone());
+        }
+        by_first.into_values().flatten().collect()
+    }
+
     fn set(&mut self, id: QueueId, queue: Queue) -> &mut ChangedQueue {
         self.items += 1 + queue.state.unfinished.len();
-        let delayed = self.queues.remove(&id).map(|earlier| earlier.delayed).unwrap_or_default();
-        self.queues.entry(id).or_insert(ChangedQueue { queue, delayed })
+        let earlier = self.queues.remove(&id);
+        let (delayed, failed) = earlier.map(|earlier| (earlier.delayed, earlier.failed)).unwrap_or_default();
+        self.queues.entry(id).or_insert(ChangedQueue { queue, delayed, failed })
     }
 
     fn write(self, out: &mut Vec<Change>) {
         out.extend(self.groups.iter().flat_map(|(id, group)| group.records(id)));
         out.extend(self.topics.into_values());
-        for (id, ChangedQueue { mut queue, delayed }) in self.queues {
+        for (id, ChangedQueue { mut queue, delayed, failed }) in self.queues {
             let partition = (id.topic_id, id.partition);
             if self.image.has_queue_ranges() {
                 write_ranges(&id, &mut queue, self.machine.queues_of(&id.group).ranges(partition), out);
@@ -263,6 +288,9 @@ impl<'a> StoreDraft<'a> {
                 if stored.and_then(|stored| stored.get(offset)) != value.as_ref() {
                     out.push(Change::delayed(&id.group, (partition, queue.generation), *offset, value.as_ref()));
                 }
+            }
+            for (first, range) in &failed {
+                out.push(Change::failed(&id.group, (partition, queue.generation), *first, range.as_ref()));
             }
         }
     }

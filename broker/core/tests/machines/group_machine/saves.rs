@@ -131,6 +131,7 @@ fn any_request(bench: &TestGroup, all: &BTreeMap<QueueId, Expected>, round: u64,
         },
         delayed: (0..chance.below(4)).map(|_| delayed(chance)).collect(),
         undelayed: (0..chance.below(4)).map(|_| any_number(chance)).collect(),
+        ..Save::default()
     };
     StoreRequest { id, fence, operation: StoreOperation::Save(save) }
 }

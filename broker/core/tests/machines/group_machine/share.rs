@@ -47,7 +47,7 @@ impl TestGroup {
                 };
                 let topics = command.words.iter().filter_map(|word| word.split_once('=')).map(topic).collect();
                 self.decide(Request::ResetQueues(
-                    AlterShareGroupOffsetsRequest { group_id, topics },
+                    AlterShareGroupOffsetsRequest { group_id, topics, ..Default::default() },
                     Default::default(),
                 ))
             }
@@ -97,6 +97,7 @@ impl TestGroup {
         let member_epoch = command.value("epoch").map_or(0, number);
         let topics = command.value("topics").or((member_epoch == 0 && !command.has("bare")).then_some("t"));
         let request = ShareGroupHeartbeatRequest {
+            is_from_highwater: false,
             group_id,
             member_id: command.value("member").unwrap_or_default().to_owned(),
             member_epoch,
@@ -137,6 +138,7 @@ impl TestGroup {
                         .map(|offset| DelayedRecord { offset, attempts: 0, not_before })
                         .collect(),
                     undelayed: offsets("undelayed").collect(),
+                    ..Save::default()
                 })
             }
         };

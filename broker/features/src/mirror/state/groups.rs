@@ -4,22 +4,22 @@ use std::collections::{BTreeSet, HashMap};
 
 use highwater_client::embedded::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom};
-use highwater_core::queue::Origin;
+use highwater_core::queue::{FailedRange, Origin};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use highwater_protocol::message::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseGroup as QueueGroup;
 use highwater_protocol::message::list_groups_response::ListedGroup;
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::{
-    DescribeLagsRequest, DescribeShareGroupOffsetsRequest, DescribeSubscriptionsRequest, ListGroupsRequest,
-    OffsetFetchRequest,
+    DescribeFailedRecordsRequest, DescribeLagsRequest, DescribeShareGroupOffsetsRequest, DescribeSubscriptionsRequest,
+    ListGroupsRequest, OffsetFetchRequest,
 };
 use highwater_protocol::mirror::Severity;
 use highwater_services::feature_state::mirrors::findings::FindingKind;
 use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
-use crate::mirror::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
+use crate::mirror::limits::{MIRROR_FAILED_BYTES, MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT, MIRROR_REASON_CHARACTERS};
 
 /// What follows the name of a subscription in the id of the group with its position.
 pub(super) const POSITION_SUFFIX: &str = ".mirrored-position";
@@ -44,7 +44,12 @@ pub(super) struct SourceOffset {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) metadata: String,
+    /// The failed records that a queue keeps.
+    pub(super) failed: Vec<FailedRange>,
 }
+
+/// The failed records of a share group, by topic and partition.
+type Failures = HashMap<(String, i32), Vec<FailedRange>>;
 
 /// The answer to one OffsetFetch.
 struct FetchedOffsets {
@@ -161,6 +166,7 @@ impl Pass<'_> {
                 for partition in topic.partitions {
                     if self.is_answered(&id, partition.error_code) {
                         offsets.push(SourceOffset {
+                            failed: Vec::new(),
                             topic: topic.name.clone(),
                             partition: partition.partition_index,
                             offset: partition.committed_offset,
@@ -191,13 +197,21 @@ impl Pass<'_> {
             };
             let after = self.queue_details(client, broker, ids, is_highwater).await?;
 
+            // These come after the starts, so that they have every failed record that a start has passed.
+            let mut failures = if is_highwater { self.failures(client, broker, ids).await? } else { None };
+
             for answer in answers {
                 if !self.is_answered(&answer.group_id, answer.error_code) {
                     continue;
                 }
                 let Some(before) = before.get(&answer.group_id) else { continue };
                 let Some(after) = after.get(&answer.group_id) else { continue };
-                let offsets = self.queue_offsets(&answer, before, after);
+                let failed = match &mut failures {
+                    Some(failures) => failures.remove(&answer.group_id),
+                    None => Some(Failures::new()),
+                };
+                let Some(failed) = failed else { continue };
+                let offsets = self.queue_offsets(&answer, before, after, failed);
 
                 let id = answer.group_id;
                 if subscriptions.as_ref().is_some_and(|names| names.contains(&id)) {
@@ -212,7 +226,13 @@ impl Pass<'_> {
     }
 
     /// Returns where each queue of a group continues: at its start, or at an earlier record that is delayed.
-    fn queue_offsets(&self, group: &QueueGroup, before: &QueueDetails, after: &QueueDetails) -> Vec<SourceOffset> {
+    fn queue_offsets(
+        &self,
+        group: &QueueGroup,
+        before: &QueueDetails,
+        after: &QueueDetails,
+        mut failures: Failures,
+    ) -> Vec<SourceOffset> {
         let mut offsets = Vec::new();
         for topic in &group.topics {
             for partition in &topic.partitions {
@@ -228,8 +248,9 @@ impl Pass<'_> {
                     }
                 }
 
+                let failed = failures.remove(&key).unwrap_or_default();
                 let (topic, partition) = key;
-                offsets.push(SourceOffset { topic, partition, offset, metadata: String::new() });
+                offsets.push(SourceOffset { topic, partition, offset, metadata: String::new(), failed });
             }
         }
         offsets
@@ -249,7 +270,7 @@ impl Pass<'_> {
         }
         let mut requests = Vec::new();
         for id in ids {
-            let request = move |_| DescribeLagsRequest { share_group: id.clone(), offsets: Vec::new() };
+            let request = move |_| DescribeLagsRequest { share_group: id.clone(), ..Default::default() };
             requests.push(call(client, Target::Broker(broker), i16::MAX, request));
         }
 
@@ -261,11 +282,55 @@ impl Pass<'_> {
                 for delayed in response.delayed {
                     first_delayed.insert((delayed.topic, delayed.partition), delayed.first_offset);
                 }
-                let origin = if response.is_http_queue { Origin::Http } else { Origin::Members };
+                let origin = match (response.has_safe_defaults, response.is_http_queue) {
+                    (true, _) => Origin::Tools,
+                    (false, true) => Origin::Http,
+                    (false, false) => Origin::Members,
+                };
                 groups.insert(id.clone(), QueueDetails { origin, first_delayed });
             }
         }
         Ok(groups)
+    }
+
+    /// Returns the failed records of the groups that the source answers for, or `None` if its release keeps none.
+    async fn failures(
+        &self,
+        client: &Client,
+        broker: i32,
+        ids: &[String],
+    ) -> Result<Option<HashMap<String, Failures>>, Error> {
+        let mut requests = Vec::new();
+        for id in ids {
+            let request =
+                move |_| DescribeFailedRecordsRequest { group_id: id.clone(), max_bytes: MIRROR_FAILED_BYTES };
+            requests.push(call(client, Target::Broker(broker), i16::MAX, request));
+        }
+
+        let mut groups = HashMap::new();
+        for (id, response) in ids.iter().zip(concurrently(requests).await) {
+            let response = match response {
+                Err(error) if is_unsupported(&error) => return Ok(None),
+                response => response?,
+            };
+            if !self.is_answered(id, response.error_code) {
+                continue;
+            }
+
+            let mut failures = Failures::new();
+            for range in response.ranges.into_iter().filter(|range| !range.is_blocking) {
+                failures.entry((range.topic, range.partition)).or_default().push(FailedRange {
+                    first: range.first_offset,
+                    last: range.last_offset,
+                    attempts: range.attempts,
+                    failed_at: range.failed_at,
+                    reason: range.reason.chars().take(MIRROR_REASON_CHARACTERS).collect(),
+                    merged_records: range.merged_records,
+                });
+            }
+            groups.insert(id.clone(), failures);
+        }
+        Ok(Some(groups))
     }
 
     /// Whether an error code is none. Otherwise notes it, unless the group or the topic was just deleted.

@@ -206,12 +206,21 @@ impl LocalRanges {
 
 /// Returns an offset with the id of its topic's copy, if it is set and this cluster has its partition.
 fn in_local_topic(image: &Image, source_topic: &Topic, source_offset: SourceOffset) -> Option<SavedOffset> {
-    let SourceOffset { topic, partition, offset, metadata } = source_offset;
+    let SourceOffset { topic, partition, offset, metadata, failed } = source_offset;
     let own = image.mirrors.topic(&source_topic.name)?;
     if !is_same_topic(own, source_topic.id) || offset < 0 || image.partition(own.uuid(), partition).is_none() {
         return None;
     }
-    Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata, queue: None })
+    Some(SavedOffset {
+        topic_id: own.id.clone(),
+        topic,
+        partition,
+        offset,
+        leader_epoch: -1,
+        metadata,
+        queue: None,
+        failed,
+    })
 }
 
 fn key(saved: &SavedOffset) -> (Uuid, i32) {

@@ -1,7 +1,8 @@
 //! DescribeLags (key 32003, only Highwater has it), version 0: the lag of offsets in partitions that the node leads, as metrics and
 //! the console show it. The response has one lag for each offset, in the same order.
 //!
-//! A request that names a share group goes to its coordinator instead, and asks for its delayed records and who has created it.
+//! A request that names a share group goes to its coordinator instead, and asks for its delayed records, who has created it,
+//! and perhaps the depths of its queues.
 
 use std::sync::Arc;
 
@@ -11,14 +12,16 @@ use highwater_node::Node;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_lags_request::LagOffset;
-use highwater_protocol::message::describe_lags_response::{DelayedRecords, DescribedLag};
+use highwater_protocol::message::describe_lags_response::{DelayedRecords, DescribedLag, QueueDepth};
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
+use highwater_services::shell::Shell;
 use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
 use super::coordinator_reply;
+use super::lag::{Lags, queue_positions};
 use super::share::{message_of, submit_share};
 use crate::api::limits::LAG_OFFSETS;
 use crate::api::request::rights::Rights;
@@ -33,7 +36,7 @@ struct LocalOffset {
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, actions: &mut Actions) -> Answer {
     if !request.share_group.is_empty() {
-        return describe_delayed(context, &request.share_group, actions);
+        return describe_delayed(context, &request, actions);
     }
 
     let image = context.shell.image();
@@ -77,18 +80,23 @@ fn measure(node: &Node, offset: Result<LocalOffset, ErrorCode>) -> DescribedLag 
 }
 
 /// Answers with the partitions that have delayed records, of the topics that the client may see.
-fn describe_delayed(context: &RequestContext, group: &str, actions: &mut Actions) -> Answer {
+fn describe_delayed(context: &RequestContext, request: &DescribeLagsRequest, actions: &mut Actions) -> Answer {
+    let group = &request.share_group;
+    let wants_depths = request.wants_depths;
     let waiting = submit_share(context, Operation::Describe, group, Request::DescribeQueues(group.to_owned()), actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         let mut response = DescribeLagsResponse { error_message: None, ..DescribeLagsResponse::default() };
         match coordinator_reply(waiting).await {
-            Ok(Reply::DescribeQueues(queues)) => {
-                let image = owned_context.shell.image();
-                let rights = owned_context.rights(&image);
-                response.is_http_queue = queues.iter().any(|queue| queue.origin == Origin::Http);
+            Ok(Reply::DescribeQueues(mut queues)) => {
+                response.is_http_queue = queues.iter().any(|queue| queue.origin.is_own_tool());
+                response.has_safe_defaults = queues.iter().any(|queue| queue.origin == Origin::Tools);
+                retain_visible(&owned_context, &mut queues);
+                if wants_depths {
+                    response.depths = depths(&owned_context.shell, queues.clone()).await;
+                }
                 for ReportedQueue { topic, partition, delayed, first_unfinished, .. } in queues {
-                    if delayed > 0 && rights.may(Operation::Describe, Resource::Topic(&topic)) {
+                    if delayed > 0 {
                         response.delayed.push(DelayedRecords {
                             topic,
                             partition,
@@ -106,4 +114,32 @@ fn describe_delayed(context: &RequestContext, group: &str, actions: &mut Actions
         }
         response
     })
+}
+
+fn retain_visible(context: &RequestContext, queues: &mut Vec<ReportedQueue>) {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    queues.retain(|queue| rights.may(Operation::Describe, Resource::Topic(&queue.topic)));
+}
+
+/// Returns the lag of each queue with the records that are backing off, or -1 if its leader does not say.
+async fn depths(shell: &Arc<Shell>, queues: Vec<ReportedQueue>) -> Vec<QueueDepth> {
+    let positions = queues.iter().flat_map(queue_positions).collect();
+    let lags = Lags::fetch(shell, positions).await;
+    let shell = Arc::clone(shell);
+    // Batch headers may have to be read from the disk.
+    let measuring = spawn_blocking(move || {
+        let image = shell.image();
+        let mut depths = Vec::new();
+        for queue in queues {
+            let records = match lags.of_queue(&shell, &image, &queue) {
+                Some(lag) => lag.records.saturating_add(queue.backing_off),
+                None if queue.start < 0 => 0,
+                None => -1,
+            };
+            depths.push(QueueDepth { topic: queue.topic, partition: queue.partition, records });
+        }
+        depths
+    });
+    measuring.await.expect("measuring lag must not panic")
 }

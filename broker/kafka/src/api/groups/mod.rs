@@ -5,6 +5,7 @@ pub(super) mod classic;
 pub(super) mod consumer;
 pub(super) mod coordinator;
 pub(super) mod describe_lags;
+pub(super) mod failed_records;
 pub mod lag;
 pub(super) mod offsets;
 mod resets;

@@ -143,6 +143,9 @@ fn verdict(number: i8, may_renew: bool) -> Result<Verdict, QueueError> {
         Some(AcknowledgeType::Reject) => Ok(Verdict::Reject("rejected".to_owned())),
         Some(AcknowledgeType::Renew) if may_renew => Ok(Verdict::Renew(LockTime::OfGroup)),
         Some(AcknowledgeType::Renew) => Err(invalid("only a request with IsRenewAck renews locks")),
-        Some(AcknowledgeType::Resend) | None => Err(invalid(format!("unknown acknowledgement type {number}"))),
+        Some(AcknowledgeType::GiveBack) => Ok(Verdict::Return),
+        Some(AcknowledgeType::Resend | AcknowledgeType::Discard) | None => {
+            Err(invalid(format!("unknown acknowledgement type {number}")))
+        }
     }
 }

@@ -75,7 +75,7 @@ async fn receive(
     let taking = Taking {
         context,
         group,
-        origin: Origin::Http,
+        origin: Origin::of_receive(&image),
         partitions,
         holder: shell.queues.new_holder(),
         limits,

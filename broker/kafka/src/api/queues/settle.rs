@@ -1,5 +1,5 @@
 //! SettleRecords (key 32005), version 0: settles single records by the locks that ReceiveRecords has named, or sends
-//! finished ones again. Each record has its own result.
+//! finished ones again, or discards failed ones. Each record has its own result.
 
 use std::collections::BTreeMap;
 
@@ -92,19 +92,30 @@ async fn settle(
         results[position] = result;
     }
 
-    let resent =
-        request.records.iter().zip(&results).filter(|(record, result)| is_resend(record) && result.is_ok()).count();
+    let succeeded = |kind: AcknowledgeType| {
+        let settled = request.records.iter().zip(&results);
+        settled.filter(|(record, result)| record.outcome == kind.number() && result.is_ok()).count()
+    };
+    let resent = succeeded(AcknowledgeType::Resend);
     if resent > 0 {
-        let event = context.requester().event(EventKind::Change).with("resource", format!("group:{group}"));
-        context.shell.audit.record(event.with("detail", format!("resend {resent} records")).with_outcome(None::<&str>));
+        audit(context, group, format!("resend {resent} records"));
+    }
+    let discarded = succeeded(AcknowledgeType::Discard);
+    if discarded > 0 {
+        audit(context, group, format!("discard {discarded} ranges of failed records"));
     }
     Ok(results)
 }
 
-/// Returns as whom the client acts. Only somebody who may change a subscription may send its records again.
+fn audit(context: &RequestContext, group: &str, detail: String) {
+    let event = context.requester().event(EventKind::Change).with("resource", format!("group:{group}"));
+    context.shell.audit.record(event.with("detail", detail).with_outcome(None::<&str>));
+}
+
+/// Returns as whom the client acts. Only somebody who may change a subscription may resend or discard its records.
 fn origin(rights: &Rights<'_>, request: &SettleRecordsRequest) -> Result<Origin, QueueError> {
     let group = request.group_id.as_str();
-    if rights.image.subscription(group).is_none() || !request.records.iter().all(is_resend) {
+    if rights.image.subscription(group).is_none() || !request.records.iter().all(needs_no_lock) {
         // Unlike a receive, this creates no group.
         return Ok(Origin::Members);
     }
@@ -114,8 +125,8 @@ fn origin(rights: &Rights<'_>, request: &SettleRecordsRequest) -> Result<Origin,
     Ok(Origin::Subscription)
 }
 
-fn is_resend(record: &RecordToSettle) -> bool {
-    record.outcome == AcknowledgeType::Resend.number()
+fn needs_no_lock(record: &RecordToSettle) -> bool {
+    matches!(AcknowledgeType::from_number(record.outcome), Some(AcknowledgeType::Resend | AcknowledgeType::Discard))
 }
 
 fn claim(record: &RecordToSettle) -> Result<Claim, QueueError> {
@@ -129,7 +140,15 @@ fn claim(record: &RecordToSettle) -> Result<Claim, QueueError> {
             let epoch = record.lock.as_ref().try_into().ok().map(i32::from_be_bytes);
             return Ok(Claim::Resend(epoch.map(LeaderEpoch)));
         }
+        Some(AcknowledgeType::Discard) => {
+            let RecordToSettle { offset, last_offset, .. } = record;
+            if !(0..=*last_offset).contains(offset) {
+                return Err(invalid(format!("offsets {offset} to {last_offset} are not in ascending order")));
+            }
+            return Ok(Claim::Discard(Offset(*last_offset)));
+        }
         Some(AcknowledgeType::Accept) => Verdict::Done,
+        Some(AcknowledgeType::GiveBack) => Verdict::Return,
         Some(AcknowledgeType::Release) => {
             let delay_ms = u64::try_from(*duration_ms).ok();
             if *duration_ms < -1 || delay_ms.is_some_and(|ms| ms > SETTLE_DELAY_MS) {

@@ -156,11 +156,11 @@ function Details({ name, group }: { name: string; group: GroupDetails }) {
 function GroupLetters({ group, details: { allowed } }: { group: string; details: GroupDetails }) {
   return (
     <Letters group={group} maySend={allowed.includes("READ")}>
-      <p>The group has no dead letters: a record that is rejected or has no attempts left is dropped and counted.</p>
+      <p>The group has no dead-letter topic, so it keeps failed records only until retention deletes them.</p>
       {allowed.includes("ALTER_CONFIGS") && (
         <FormAction
-          label="Turn on dead letters"
-          verb="Turn on"
+          label="Add a dead-letter topic"
+          verb="Add"
           submit={({ topic = "" }) => send("POST", "api/letter-topic", { group, topic: topic.trim() })}
         >
           <Field

@@ -82,7 +82,7 @@ function Original({ topic, partition, offset }: Letter) {
 
 function LetterTable({ group, letters, maySend }: { group: string; letters: Letter[]; maySend: boolean }) {
   const [sent, setSent] = useState<string[]>([]);
-  const buttons = ({ id, topic, is_copy, record }: Letter) => (
+  const buttons = ({ id, topic, is_copy, is_kept, record }: Letter) => (
     <>
       {is_copy && (
         <Action label="Show" title={`Show letter ${id}`} look="small" onlyReads>
@@ -93,7 +93,9 @@ function LetterTable({ group, letters, maySend }: { group: string; letters: Lett
         <Action label="Send again" title={`Send again: letter ${id}`} look="small">
           {(close) => (
             <Resend group={group} letter={id} close={close} onSent={() => setSent([...sent, id])}>
-              <p>Only {group} gets the record, with all its attempts. The letter stays in this list.</p>
+              <p>
+                Only {group} gets the record, with all its attempts.{!is_kept && " The letter stays in this list."}
+              </p>
             </Resend>
           )}
         </Action>
@@ -126,21 +128,20 @@ function LetterTable({ group, letters, maySend }: { group: string; letters: Lett
   return <Table rows={letters} columns={columns} id={({ id }) => id} empty="No dead letters wait." />;
 }
 
-/** `children` stand for the letters if the group has no topic for them. */
+/** `children` are shown if the group has no topic for letters. */
 export function Letters({ group, maySend, children }: { group: string; maySend: boolean } & Children) {
   const [all, setAll] = useParameter("all");
   return (
     <Answer of={useLoad("letters", { group, all })}>
       {(answer) => {
-        if (answer.topic === null) return <Notice tone="plain">{children}</Notice>;
         const { topic, letters, has_more, allowed_on_progress } = answer;
-        const sendAll = maySend && allowed_on_progress.includes("READ") && (
+        const sendAll = maySend && (topic === null || allowed_on_progress.includes("READ")) && (
           <Action label="Send all again">
             {(close) => (
               <Resend group={group} close={close}>
                 <p>
                   Only {group} gets the records of all letters that wait, also of those that were sent one by one. The
-                  letters then no longer wait, but stay in their topic.
+                  letters then no longer wait{topic !== null && ", but stay in their topic"}.
                 </p>
               </Resend>
             )}
@@ -148,12 +149,16 @@ export function Letters({ group, maySend, children }: { group: string; maySend: 
         );
         return (
           <>
-            <div class="toolbar">
-              <span>
-                In topic <Name path={["topics", topic]} />
-              </span>
-              <Toggle label="Show letters that no longer wait" value={all} onInput={setAll} />
-            </div>
+            {topic === null ? (
+              <Notice tone="plain">{children}</Notice>
+            ) : (
+              <div class="toolbar">
+                <span>
+                  In topic <Name path={["topics", topic]} />
+                </span>
+                <Toggle label="Show letters that no longer wait" value={all} onInput={setAll} />
+              </div>
+            )}
             <Card title={`${has_more ? "The first " : ""}${count(letters.length, "dead letter")}`} aside={sendAll}>
               <LetterTable group={group} letters={letters} maySend={maySend} />
             </Card>

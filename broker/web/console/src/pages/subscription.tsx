@@ -197,7 +197,7 @@ export function SubscriptionPage({ name, tab = "delivery" }: { name: string; tab
           if (tab !== "dead letters") return <Delivery subscription={subscription} />;
           return (
             <Letters group={name} maySend={mayChange(subscription)}>
-              The subscription has no dead letters. Its setting dead_letter names a topic for them.
+              The subscription has no dead-letter topic. Its setting dead_letter names one.
             </Letters>
           );
         }}

@@ -33,7 +33,11 @@ impl From<DeadLetterError> for HttpError {
 pub(super) async fn list(caller: Caller, query: Query) -> Answer {
     let group = required(&query, "group")?;
     let source = match DeadLetters::find(&caller.client().await?, group, None).await {
-        Err(DeadLetterError::NotFound(_)) => return Ok(Json(json!({ "topic": null }))),
+        Err(DeadLetterError::NotFound(_)) => {
+            return Ok(Json(
+                json!({ "topic": null, "letters": [], "has_more": false, "allowed_on_progress": [], "missing": [] }),
+            ));
+        }
         found => found?,
     };
     let mut reader =
@@ -41,11 +45,11 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer {
 
     let deadline = Instant::now() + LETTER_READ_TIME;
     let mut letters = Vec::new();
-    let mut missing = Vec::new();
+    let mut missing = reader.merged.clone();
     let mut json_bytes = 0;
     while letters.len() <= LETTERS && json_bytes < DECODING_BYTES {
         let Ok(step) = timeout_at(deadline, reader.next()).await else {
-            missing.push(format!("topic {} was not read to its end in time", source.topic));
+            missing.push("the dead letters were not read to their end in time".to_owned());
             break;
         };
         let Some(mut step) = step? else { break };
@@ -106,6 +110,7 @@ fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Value {
         "attempts": letter.delivery_count,
         "reason": letter.reason,
         "is_copy": letter.is_copy,
+        "is_kept": letter.is_kept,
         "record": serde_json::from_slice::<Value>(&record).expect("a record is written as JSON"),
     })
 }
@@ -138,7 +143,7 @@ pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy
     let stopped = loop {
         let step = match resender.next().await {
             Ok(Some(step)) => step,
-            Ok(None) => break None,
+            Ok(None) => break resender.merged().first().cloned(),
             Err(error) => break Some(error.to_string()),
         };
         for (letter, outcome) in step {

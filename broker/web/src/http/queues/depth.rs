@@ -22,13 +22,12 @@ pub(in crate::http) async fn depth(
     admin.describe_share_group(&group).await?;
 
     let mut topics: BTreeMap<String, i64> = BTreeMap::new();
-    for queue in admin.share_group_offsets(&group).await? {
-        if queue.start.is_some() && queue.lag.is_none() {
-            let message =
-                format!("the leader of {}-{} has not reported its records: try again", queue.topic, queue.partition);
+    for ((topic, partition), depth) in admin.queue_depths(&group).await? {
+        let Some(depth) = depth else {
+            let message = format!("the leader of {topic}-{partition} has not reported its records: try again");
             return Err(HttpError::new(ErrorCode::BrokerNotAvailable, message));
-        }
-        *topics.entry(queue.topic).or_default() += queue.lag.unwrap_or(0);
+        };
+        *topics.entry(topic).or_default() += depth;
     }
     Ok(Json(json!({ "group": group, "depth": topics.values().sum::<i64>(), "topics": topics })))
 }

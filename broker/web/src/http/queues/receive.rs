@@ -23,8 +23,8 @@ use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Json, Query};
 use crate::http::limits::{
-    DECODING_RETRY, HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES, HTTP_RECEIVE_RECORDS,
-    HTTP_RECEIVE_TOPICS,
+    DECODING_DOUBLINGS, DECODING_RETRY, HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES,
+    HTTP_RECEIVE_RECORDS, HTTP_RECEIVE_TOPICS,
 };
 use crate::http::records::answer::RecordsAnswer;
 use crate::http::records::{find_topic, format, stored};
@@ -93,7 +93,7 @@ pub(in crate::http) async fn receive(
 
     // Many workers may have passed that check before any of them had records.
     if let Err(error) = caller.memory.reserve(2 * received.bytes()).await {
-        release(&queue, &received, Duration::ZERO, &error.message).await;
+        give_back(&queue, &received).await;
         return Err(error);
     }
 
@@ -109,7 +109,7 @@ pub(in crate::http) async fn receive(
         match found {
             Ok(with_schemas) => decoder = Some(with_schemas),
             Err(error) => {
-                release(&queue, &received, DECODING_RETRY, &error.message).await;
+                release(&queue, &received, &error.message).await;
                 return Err(error);
             }
         }
@@ -124,7 +124,7 @@ pub(in crate::http) async fn receive(
     };
     let body = port.records.run_decoding(caller.memory.party(), is_light, build).await?;
     if let Err(error) = &body {
-        release(&queue, &received, DECODING_RETRY, &error.message).await;
+        release(&queue, &received, &error.message).await;
     }
     Ok(([(CONTENT_TYPE, "application/json")], body?).into_response())
 }
@@ -150,15 +150,22 @@ async fn receive_for(
     };
 
     if let Err(Ok(unsent)) = reply.send(received) {
-        release(&queue, &unsent, Duration::ZERO, "the worker hung up").await;
+        give_back(&queue, &unsent).await;
     }
 }
 
-/// Gives back records that no worker has seen. If this fails, the locks end with their time.
-async fn release(queue: &Queue, unsent: &Received, delay: Duration, reason: &str) {
+/// Gives back records that no worker has seen, without using an attempt. If this fails, the locks end with their time.
+async fn give_back(queue: &Queue, unsent: &Received) {
+    let settlements: Vec<Settlement> = unsent.receipts().map(Settlement::give_back).collect();
+    queue.settle(&settlements).await;
+}
+
+/// Releases records that cannot be decoded now, so that they do not hold back the others. The delay doubles with each attempt.
+async fn release(queue: &Queue, unsent: &Received, reason: &str) {
     let mut settlements = Vec::new();
-    for receipt in unsent.receipts() {
-        settlements.push(Settlement::release(receipt, Some(delay)).reason(reason));
+    for (receipt, attempt) in unsent.attempts() {
+        let doublings = attempt.saturating_sub(1).clamp(0, DECODING_DOUBLINGS);
+        settlements.push(Settlement::release(receipt, Some(DECODING_RETRY * (1 << doublings))).reason(reason));
     }
     queue.settle(&settlements).await;
 }

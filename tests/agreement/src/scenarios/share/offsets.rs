@@ -43,7 +43,11 @@ fn alter(group: &str, starts: &[(&str, i32, i64)]) -> AlterShareGroupOffsetsRequ
         topic_name: (*name).to_owned(),
         partitions: vec![AlterShareGroupOffsetsRequestPartition { partition_index: *partition, start_offset: *offset }],
     };
-    AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics: starts.iter().map(topic).collect() }
+    AlterShareGroupOffsetsRequest {
+        group_id: group.to_owned(),
+        topics: starts.iter().map(topic).collect(),
+        ..Default::default()
+    }
 }
 
 fn delete(group: &str, topics: &[&str]) -> DeleteShareGroupOffsetsRequest {

@@ -1,0 +1,50 @@
+//! Lets letters stop waiting without sending their records.
+
+use super::kept::{KeptLetters, failed_count, name_of};
+use super::{DeadLetterError, DeadLetterRange, DeadLetters, Selection};
+
+/// What [`DeadLetters::discard`] has done.
+#[derive(Debug, Default)]
+pub struct Discarded {
+    /// The number of letters that no longer wait.
+    pub letters: i64,
+    /// The records that stay, because they block a subscription, which keeps retrying them.
+    pub blocking: Vec<DeadLetterRange>,
+}
+
+impl DeadLetters {
+    /// Makes the group forget the letters that it keeps. Those in a topic stay there, and only stop waiting.
+    pub async fn discard(&self, selection: &Selection) -> Result<Discarded, DeadLetterError> {
+        if let Selection::Chosen(chosen) = selection
+            && let Some(topic) = &self.topic
+            && let Some(choice) = chosen.iter().find(|choice| choice.topic.is_none())
+        {
+            return Err(DeadLetterError::NotFound(format!(
+                "letter {choice} is in topic {topic}, whose letters can only be discarded all at once: name no letter"
+            )));
+        }
+
+        let mut discarded = Discarded::default();
+        let mut ranges = Vec::new();
+        for range in KeptLetters::select(&self.failed, selection, self.topic.is_some())?.ranges {
+            if range.is_blocking {
+                discarded.blocking.push(name_of(&range));
+            } else {
+                discarded.letters += failed_count(&range);
+                ranges.push((range.topic_id, range.partition, range.offsets));
+            }
+        }
+        for result in self.client.queue(&self.group).discard(&ranges).await {
+            result?;
+        }
+
+        if *selection == Selection::Waiting {
+            let mut reader = self.read(selection).await?;
+            while let Some((letters, end)) = reader.step().await? {
+                self.save_progress(end).await?;
+                discarded.letters += letters.len() as i64;
+            }
+        }
+        Ok(discarded)
+    }
+}
