@@ -110,6 +110,15 @@ fn a_dash_is_standard_input() {
     assert!(broker.fails(USAGE, &["apply", "-", "--prune", "topics", "--yes"]).contains("stdin: the file is empty"));
 }
 
+/// The broker lists each value in one spelling, which must not make a file differ from it for ever.
+#[test]
+fn another_spelling_of_a_setting_is_no_difference() {
+    let broker = TestNode::start(&[]);
+    let file = "[topics.orders.settings]\ndelete.protection = 'True'\ncleanup.policy = 'compact, delete'\n";
+    assert!(broker.ok(&["apply", "-", "--yes"], file).text().starts_with("+ topic orders"));
+    assert_eq!(broker.ok(&["apply", "-"], file).text(), "");
+}
+
 #[test]
 fn the_difference_is_shown_confirmed_and_made_once() {
     let shop = ApplyNode::new();

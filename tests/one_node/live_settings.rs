@@ -3,18 +3,21 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use highwater_core::config::{find, table};
+use highwater_core::config::table;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use highwater_protocol::message::metadata_request::MetadataRequestTopic;
 use highwater_protocol::message::{
-    ConsumerGroupHeartbeatRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
+    ConsumerGroupHeartbeatRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest, MetadataRequest,
 };
+use highwater_protocol::random::Random;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::node::TestNode;
+use highwater_tests::spellings::{is_free_text, plain_values, respelled};
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 
@@ -51,6 +54,15 @@ impl ConfigurableNode {
         let response = self.wire.call(&IncrementalAlterConfigsRequest { resources, validate_only }, 1);
         let result = response.expect("answers").responses.remove(0);
         (ErrorCode::from_number(result.error_code), result.error_message.unwrap_or_default())
+    }
+
+    /// Returns the value that the node lists for a setting of its resource named 1.
+    fn listed(&mut self, resource_type: i8, name: &str) -> Option<String> {
+        let configuration_keys = Some(vec![name.to_owned()]);
+        let resources =
+            vec![DescribeConfigsResource { resource_type, resource_name: "1".to_owned(), configuration_keys }];
+        let response = self.wire.call(&DescribeConfigsRequest { resources, ..Default::default() }, 4);
+        response.expect("answers").results.remove(0).configs.remove(0).value
     }
 
     fn produce(&mut self, bytes: usize) -> ErrorCode {
@@ -224,23 +236,71 @@ fn the_command_says_why_a_change_would_not_act() {
     assert!(shown.contains("max.connections") && !shown.contains("log.retention.ms"), "{shown}");
 }
 
+/// The reference page has its column for live settings from `is_live`.
 #[test]
-fn the_documentation_says_which_settings_are_live() {
+fn exactly_the_live_settings_can_be_changed() {
     let mut fixture = ConfigurableNode::start(&[]);
-    let page = include_str!("../../docs/reference/configuration.md");
-    let tables = page.split("| setting | default | live | meaning |\n").skip(1);
-    let rows: Vec<&str> = tables.flat_map(|table| table.lines().skip(1).take_while(|row| !row.is_empty())).collect();
-    assert!(rows.len() > 50, "the tables were found");
     let folder = tempfile::tempdir().expect("a folder");
     let bucket = format!("file://{}", folder.path().display());
-    for row in rows {
-        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-        for name in cells[1].split('`').skip(1).step_by(2) {
-            let default = find(table::BROKER, name).expect("a setting").default;
-            let value = if name == "remote.bucket" { &bucket } else { default.unwrap_or("1") };
-            let (code, message) = fixture.alter(4, name, value, true);
-            let is_live = code == ErrorCode::None || message.contains("is a setting of the whole cluster");
-            assert_eq!(cells[3], if is_live { "yes" } else { "no" }, "{name}: {message}");
+    for setting in table::BROKER.iter().filter(|setting| setting.has_effect()) {
+        let value = if setting.name == "remote.bucket" { &bucket } else { setting.default.unwrap_or("1") };
+        let (code, message) = fixture.alter(4, setting.name, value, true);
+        let is_live = code == ErrorCode::None || message.contains("is a setting of the whole cluster");
+        assert_eq!(setting.is_live(), is_live, "{}: {message}", setting.name);
+    }
+}
+
+/// A topic with `delivery.delay.enable=True` was listed with that text, and `produce --delay` took it for false.
+#[test]
+fn another_spelling_is_listed_as_the_plain_value_or_rejected_by_name() {
+    let mut fixture = ConfigurableNode::start(&[("log.flush.mode", "os")]);
+    fixture.node.create_topic("1", 1, &[]);
+    let mut random = Random(1);
+    let mut accepted = 0;
+    for (kind, table) in [(2, &table::TOPIC), (4, &table::BROKER), (16, &table::CLIENT_METRICS), (32, &table::GROUP)] {
+        // A request with a bucket makes the node connect to it.
+        for setting in table.iter().filter(|setting| !["remote.bucket", "remote.region"].contains(&setting.name)) {
+            let name = setting.name;
+            // The default comes last, so that no value is left that conflicts with the next setting.
+            let mut values = plain_values(setting);
+            values.sort_by_key(|plain| setting.default == Some(plain));
+            for plain in values {
+                if fixture.alter(kind, name, plain, true).0 != ErrorCode::None {
+                    continue;
+                }
+                for value in respelled(plain, &mut random) {
+                    let (code, message) = fixture.alter(kind, name, &value, false);
+                    if code != ErrorCode::None {
+                        assert!(value.trim() != plain, "{name}={value:?}: {message}");
+                        assert!(message.contains(name), "{name}={value:?}: {message}");
+                        continue;
+                    }
+                    let listed = fixture.listed(kind, name).expect("a value");
+                    let is_same = listed == plain || is_free_text(setting) && listed.eq_ignore_ascii_case(plain);
+                    assert!(
+                        is_same || listed.parse::<f64>().is_ok_and(|number| plain.parse() == Ok(number)),
+                        "{name}={value:?}: {listed}"
+                    );
+                    accepted += 1;
+                }
+            }
         }
     }
+    assert!(accepted > 200, "only {accepted} spellings were accepted");
+}
+
+/// The node compared these values with lower-case text: it deleted the topic, and created none.
+#[test]
+fn booleans_of_a_template_take_effect() {
+    let mut fixture =
+        ConfigurableNode::start(&[("delete.topic.enable", "False"), ("auto.create.topics.enable", "True")]);
+    fixture.node.create_topic("orders", 1, &[("delivery.delay.enable", "True")]);
+    assert_ne!(fixture.node.run(&["topic", "delete", "orders", "--yes"], "").code, 0);
+    fixture.node.ok(&["produce", "orders", "--delay", "1m"], "later\n");
+
+    let topics = Some(vec![MetadataRequestTopic { name: Some("wanted".to_owned()), ..Default::default() }]);
+    let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+    fixture.wire.call(&request, 4).expect("answers");
+    wait::until("the topic exists", WITHIN, || fixture.node.run(&["topic", "describe", "wanted"], "").code == 0);
+    assert_eq!(fixture.listed(4, "delete.topic.enable").as_deref(), Some("false"));
 }

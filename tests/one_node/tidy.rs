@@ -2,29 +2,11 @@
 
 use std::path::Path;
 
-use highwater_core::config::{ConfigDef, table};
 use highwater_core::controller::holdings::Holding;
 
 use crate::layers::sources;
 
-const CONFIGURATION: &str = include_str!("../../docs/reference/configuration.md");
 const WORKSPACE: &str = include_str!("../../Cargo.toml");
-
-/// How the documentation of a setting begins that does nothing.
-const INERT: &str = "Has no effect";
-
-#[test]
-fn the_documentation_lists_exactly_the_settings_with_an_effect() {
-    let is_documented = |def: &ConfigDef| CONFIGURATION.contains(&format!("`{}`", def.name));
-    let tables = [table::TOPIC, table::BROKER];
-    let wrong: Vec<&str> = tables
-        .iter()
-        .flat_map(|table| table.iter())
-        .filter(|def| is_documented(def) == def.doc.starts_with(INERT))
-        .map(|def| def.name)
-        .collect();
-    assert!(wrong.is_empty(), "docs/reference/configuration.md and the table of settings disagree on {wrong:?}");
-}
 
 #[test]
 fn the_documentation_says_how_each_kind_of_thing_moves() {
@@ -33,13 +15,6 @@ fn the_documentation_says_how_each_kind_of_thing_moves() {
     let documented: Vec<String> = rows.map(|name| name.replace(' ', "").to_lowercase()).collect();
     let kinds: Vec<String> = Holding::all().map(|holding| format!("{holding:?}").to_lowercase()).collect();
     assert_eq!(documented, kinds);
-}
-
-#[test]
-fn every_setting_is_described() {
-    for def in [table::TOPIC, table::BROKER, table::GROUP, table::CLIENT_METRICS].into_iter().flatten() {
-        assert!(def.doc.ends_with('.') && def.doc.len() > 10, "{}: {:?}", def.name, def.doc);
-    }
 }
 
 #[test]

@@ -29,6 +29,7 @@ pub mod rights;
 pub mod s3;
 pub mod sasl;
 pub mod sign_on;
+pub mod spellings;
 mod task_stat;
 pub mod wait;
 pub mod wire;

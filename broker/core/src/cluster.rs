@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::config::Settings;
-use crate::config::describe::broker_value;
+use crate::config::declared::broker::TRANSACTIONAL_ID_EXPIRATION_MS;
 use crate::config::group::GroupConfig;
 use crate::controller::image::Image;
 use crate::delayed_budget::DelayedBudget;
@@ -29,7 +29,7 @@ pub struct TransactionConfig {
 
 impl Default for TransactionConfig {
     fn default() -> Self {
-        Self { id_expiration_ms: 604_800_000 }
+        Self { id_expiration_ms: TRANSACTIONAL_ID_EXPIRATION_MS.default().into() }
     }
 }
 
@@ -38,9 +38,8 @@ impl Cluster {
     pub fn new(image: Arc<Image>, node_id: i32, fixed: &Settings) -> Self {
         let settings = image.broker_settings(node_id, fixed);
         let group_config = GroupConfig::of(&settings);
-        let id_expiration_ms = broker_value("transactional.id.expiration.ms", &settings).parse();
-        let transaction_config = id_expiration_ms
-            .map_or_else(|_| TransactionConfig::default(), |id_expiration_ms| TransactionConfig { id_expiration_ms });
+        let id_expiration_ms = TRANSACTIONAL_ID_EXPIRATION_MS.get(&settings).into();
+        let transaction_config = TransactionConfig { id_expiration_ms };
         Self { image, group_config, transaction_config, delayed_budget: DelayedBudget::default() }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock, Weak};
 
+use highwater_core::config::declared::broker::REPLICA_LAG_TIME_MAX_MS;
 use highwater_core::controller::image::LogEnd;
 use highwater_protocol::ids::{Monotonic, PartitionId};
 use highwater_storage::journal::record::{Boot, LogId};
@@ -25,7 +26,7 @@ use crate::cluster::peer_clocks::PeerClocks;
 use crate::cluster::progress::Progress;
 use crate::cluster::reports::Reports;
 use crate::cluster::state_memory::StateMemory;
-use crate::limits::{REPLICA_LAG_MS, START_POINT_FACTOR};
+use crate::limits::START_POINT_FACTOR;
 use crate::peer::effects::PendingEffects;
 use crate::peer::queue::PeerQueues;
 use crate::peer::requests::PeerRequests;
@@ -95,7 +96,6 @@ pub(crate) struct NodeContext {
 
 impl NodeContext {
     pub(crate) fn new(options: &NodeOptions, incarnation: u64, progress: Progress, election_seed: u64) -> Arc<Self> {
-        let lag_ms = options.static_config.get("replica.lag.time.max.ms").and_then(|text| text.parse().ok());
         Arc::new(Self {
             boot: options.boot,
             scheduler: Arc::clone(&options.storage.scheduler),
@@ -115,7 +115,7 @@ impl NodeContext {
             reports: Reports::new(options.node_id),
             is_stopping: AtomicBool::new(false),
             progress,
-            lag_ms: lag_ms.unwrap_or(REPLICA_LAG_MS),
+            lag_ms: REPLICA_LAG_TIME_MAX_MS.unsigned(&*options.static_config),
             requests: PeerRequests::default(),
             pending_effects: PendingEffects::default(),
             transfers: Transfers::default(),

@@ -168,9 +168,6 @@ pub const REPORT_OFFLINE_MS: u64 = 1000;
 /// unreachable broker ever more rarely.
 pub const STABLE_MS: u64 = 10_000;
 
-/// Default of `replica.lag.time.max.ms`: a follower that lacks entries committed this long ago is not in sync.
-pub const REPLICA_LAG_MS: u64 = 30_000;
-
 /// Largest number of segments that retention and compaction keep because a replica still lacks them.
 pub const HELD_SEGMENTS: usize = 8;
 

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use highwater_client::Client;
-use highwater_core::config::address_limits;
-use highwater_core::config::describe::broker_value;
+use highwater_core::config::declared::broker::{
+    MAX_CONNECTIONS, MAX_CONNECTIONS_PER_IP, MAX_CONNECTIONS_PER_IP_OVERRIDES,
+};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::logins::Logins;
 use highwater_core::controller::{Reply, Request};
@@ -149,26 +150,16 @@ impl Shell {
         }
     }
 
-    /// Returns the value in force of a broker setting.
-    pub fn setting(&self, name: &str) -> String {
-        let image = self.image();
-        let broker = image.broker_settings(self.node.identity().node_id, self.node.static_config());
-        broker_value(name, &broker)
-    }
-
     /// Returns the limits in force for a new connection from an address.
     pub fn connection_limits(&self, address: IpAddr) -> ConnectionLimits {
-        let limit = |name| self.setting(name).trim().parse().unwrap_or(usize::MAX);
-        let overridden = address_limits::limit_of(&self.setting(address_limits::ADDRESS_LIMITS), address);
-        ConnectionLimits {
-            total: self.max_connections(),
-            of_address: overridden.unwrap_or_else(|| limit("max.connections.per.ip")),
-        }
+        let usual = usize::try_from(self.node.setting(MAX_CONNECTIONS_PER_IP)).unwrap_or(usize::MAX);
+        let overridden = self.node.setting(MAX_CONNECTIONS_PER_IP_OVERRIDES).of(address);
+        ConnectionLimits { total: self.max_connections(), of_address: overridden.unwrap_or(usual) }
     }
 
     /// Returns `max.connections`.
     pub fn max_connections(&self) -> usize {
-        self.setting("max.connections").trim().parse().unwrap_or(usize::MAX)
+        usize::try_from(self.node.setting(MAX_CONNECTIONS)).unwrap_or(usize::MAX)
     }
 }
 

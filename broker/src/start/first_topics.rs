@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use highwater_core::config::declared::topic::CLEANUP_POLICY;
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::CreateTopicsRequest;
@@ -63,7 +64,7 @@ async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
 async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<CreatableTopicResult, ErrorCode> {
     let mut configs = Vec::new();
     if let Some(policy) = &topic.cleanup_policy {
-        configs.push(CreatableTopicConfig { name: "cleanup.policy".to_owned(), value: Some(policy.clone()) });
+        configs.push(CreatableTopicConfig { name: CLEANUP_POLICY.to_string(), value: Some(policy.to_string()) });
     }
     let creatable = CreatableTopic {
         name: topic.name.clone(),

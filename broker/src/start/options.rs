@@ -3,7 +3,11 @@
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
-use highwater_core::config::{Settings, find, table};
+use highwater_core::config::declared::broker::{
+    ADVERTISED_LISTENERS, BROKER_ID, LISTENERS, LOG_CLEANER_DEDUPE_BUFFER_SIZE, LOG_DIR, LOG_DIRS, NODE_ID,
+};
+use highwater_core::config::declared::tiering::REMOTE_CACHE_BYTES;
+use highwater_core::config::{Setting, Settings};
 use highwater_core::controller::registration::Registration;
 use highwater_node::NodeOptions;
 use highwater_services::base::clocks::Clocks;
@@ -20,7 +24,7 @@ use super::limits::INDEX_BYTES;
 use super::ports::KafkaPorts;
 
 /// The buffers whose default sizes shrink with the memory of the process. No setting here may decide what is valid.
-const MEMORY_SETTINGS: [&str; 2] = ["log.cleaner.dedupe.buffer.size", "remote.cache.bytes"];
+const MEMORY_SETTINGS: [Setting<i64>; 2] = [LOG_CLEANER_DEDUPE_BUFFER_SIZE, REMOTE_CACHE_BYTES];
 
 pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Workers>, clocks: &Clocks) -> NodeOptions {
     let alone = config.future_peer.as_ref().map(|(node, _)| node);
@@ -69,28 +73,24 @@ fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPo
     let id = config.node_id.to_string();
     let dir = config.dir.display().to_string();
     let own = [
-        ("advertised.listeners", advertised.collect::<Vec<_>>().join(",")),
-        ("broker.id", id.clone()),
-        ("listeners", bound.join(",")),
-        ("log.dir", dir.clone()),
-        ("log.dirs", dir),
-        ("node.id", id),
+        (ADVERTISED_LISTENERS.name(), advertised.collect::<Vec<_>>().join(",")),
+        (BROKER_ID.name(), id.clone()),
+        (LISTENERS.name(), bound.join(",")),
+        (LOG_DIR.name(), dir.clone()),
+        (LOG_DIRS.name(), dir),
+        (NODE_ID.name(), id),
     ];
     let mut settings = config.kafka_settings.clone();
     settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
 
-    for name in MEMORY_SETTINGS {
-        let bytes = scaled(default_bytes(name));
-        if bytes < default_bytes(name) {
-            settings.entry(name.to_owned()).or_insert(bytes.to_string());
+    for setting in MEMORY_SETTINGS {
+        let default_bytes = usize::try_from(setting.default()).expect("its default is a size");
+        let bytes = scaled(default_bytes);
+        if bytes < default_bytes {
+            settings.entry(setting.to_string()).or_insert(bytes.to_string());
         }
     }
     settings
-}
-
-fn default_bytes(name: &str) -> usize {
-    let setting = find(table::BROKER, name).expect("it is a setting");
-    setting.default.and_then(|bytes| bytes.parse().ok()).expect("its default is a number")
 }
 
 /// Returns the current boot of the operating system, and the device of the data directory.

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use highwater_core::config::declared::broker::LISTENERS;
 use highwater_core::controller::image::Listener;
 use highwater_services::config::listeners::EXTERNAL;
 use highwater_services::config::{Config, KafkaListener, ReservedPort};
@@ -147,9 +148,8 @@ fn peer_setting(config: &Config, bind: &str) -> &'static str {
 
 /// Whether Kafka's `listeners` has an address. Its entries may lack the host.
 fn is_in_listeners(config: &Config, bind: &str) -> bool {
-    let Some(listeners) = config.kafka_settings.get("listeners") else { return false };
-    for entry in listeners.split(',') {
-        let Some((_, address)) = entry.trim().split_once("://") else { continue };
+    for entry in LISTENERS.if_set(&config.kafka_settings).unwrap_or_default() {
+        let Some((_, address)) = entry.split_once("://") else { continue };
         let lacks_host = address.starts_with(':');
         if address == bind || (lacks_host && bind.ends_with(address)) {
             return true;

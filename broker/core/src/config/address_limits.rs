@@ -1,21 +1,35 @@
-//! `max.connections.per.ip.overrides`: the limits of single addresses, as in `10.0.0.7:0,[::1]:500`.
+//! The value of `max.connections.per.ip.overrides`: the limits of single addresses, as in `10.0.0.7:0,[::1]:500`.
 
 use std::net::IpAddr;
 
-/// The name of the setting.
-pub const ADDRESS_LIMITS: &str = "max.connections.per.ip.overrides";
+use super::{ConfigType, Value, list_items};
 
-/// Returns each address of the list with its limit, or `None` for an item of another form.
-pub fn address_limits(list: &str) -> impl Iterator<Item = Option<(IpAddr, usize)>> {
-    list.split(',').map(str::trim).filter(|item| !item.is_empty()).map(|item| {
-        let (address, limit) = item.rsplit_once(':')?;
-        let address: IpAddr = address.trim().trim_matches(['[', ']']).parse().ok()?;
-        Some((address.to_canonical(), limit.trim().parse().ok()?))
-    })
+/// Addresses, each with its limit of connections.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AddressLimits(pub Vec<(IpAddr, usize)>);
+
+impl AddressLimits {
+    /// Returns the limit of an address, if it is listed. Of several, the last one counts.
+    pub fn of(&self, address: IpAddr) -> Option<usize> {
+        let listed = self.0.iter().rfind(|(listed, _)| *listed == address.to_canonical());
+        listed.map(|(_, limit)| *limit)
+    }
 }
 
-/// Returns the limit of an address, if the list has one.
-pub fn limit_of(list: &str, address: IpAddr) -> Option<usize> {
-    let found = address_limits(list).flatten().filter(|(listed, _)| *listed == address.to_canonical()).last();
-    found.map(|(_, limit)| limit)
+impl Value for AddressLimits {
+    const KIND: ConfigType = ConfigType::Text;
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let limits: Option<Vec<_>> = list_items(text).map(parse_item).collect();
+        limits.map(Self).ok_or_else(|| {
+            "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node"
+                .to_owned()
+        })
+    }
+}
+
+fn parse_item(item: &str) -> Option<(IpAddr, usize)> {
+    let (address, limit) = item.rsplit_once(':')?;
+    let address: IpAddr = address.trim().trim_matches(['[', ']']).parse().ok()?;
+    Some((address.to_canonical(), limit.trim().parse().ok()?))
 }

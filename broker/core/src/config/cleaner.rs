@@ -1,6 +1,7 @@
 //! The broker's settings for compaction, parsed.
 
-use super::describe::{BrokerSettings, broker_value};
+use super::declared::broker::*;
+use super::describe::BrokerSettings;
 
 /// The settings for compaction that have an effect.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -18,15 +19,13 @@ pub struct CleanerConfig {
 impl CleanerConfig {
     /// Returns the settings in force on a broker.
     pub fn of(broker: &BrokerSettings<'_>) -> Self {
-        let value = |name: &str| broker_value(name, broker);
-        let number = |name: &str, default: f64| value(name).trim().parse().unwrap_or(default);
-        let bytes = number("log.cleaner.dedupe.buffer.size", 134_217_728.0);
-        let load = number("log.cleaner.io.buffer.load.factor", 0.9).clamp(0.1, 1.0);
+        let bytes = LOG_CLEANER_DEDUPE_BUFFER_SIZE.get(broker) as f64;
+        let load = LOG_CLEANER_IO_BUFFER_LOAD_FACTOR.get(broker).clamp(0.1, 1.0);
         Self {
-            is_enabled: value("log.cleaner.enable") != "false",
-            backoff_ms: value("log.cleaner.backoff.ms").trim().parse().unwrap_or(15_000),
+            is_enabled: LOG_CLEANER_ENABLE.get(broker),
+            backoff_ms: LOG_CLEANER_BACKOFF_MS.unsigned(broker),
             map_bytes: (bytes * load) as usize,
-            bytes_per_second: number("log.cleaner.io.max.bytes.per.second", f64::MAX),
+            bytes_per_second: LOG_CLEANER_IO_MAX_BYTES_PER_SECOND.get(broker),
         }
     }
 }

@@ -1,7 +1,8 @@
-//! Settings with their sources, for DescribeConfigs: the nearest source wins, the others are listed as synonyms.
+//! The sources of settings. The nearest source wins, and DescribeConfigs lists the others as synonyms.
 
-use super::topic::{find_synonym, synonyms};
-use super::{ConfigDef, Settings, find, table};
+use std::borrow::Cow;
+
+use super::{ConfigDef, Settings, Value, Values, table};
 
 /// The source of a value, nearest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -42,14 +43,19 @@ pub struct BrokerSettings<'a> {
     pub fixed: &'a Settings,
 }
 
-impl ConfigValue {
-    fn set(name: &str, value: String, source: Source) -> Self {
-        Self { name: Some(name.to_owned()), value: Some(value), source }
-    }
+/// The settings of a topic or a group, together with the broker settings that they default to.
+#[derive(Clone, Copy)]
+pub struct ResourceSettings<'a> {
+    own: &'a Settings,
+    source: Source,
+    broker: BrokerSettings<'a>,
+}
 
-    fn default_of(def: &ConfigDef, name: Option<String>) -> Self {
-        Self { name, value: def.default.map(str::to_owned), source: Source::Default }
-    }
+/// A text that is set, with its name in its source.
+struct SetText<'a> {
+    name: &'static str,
+    text: Cow<'a, str>,
+    source: Source,
 }
 
 impl Source {
@@ -66,89 +72,168 @@ impl Source {
     }
 }
 
-/// Returns all values of a topic setting. The first one is in force.
-pub fn topic_values(def: &ConfigDef, topic: &Settings, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let mut values = Vec::new();
-    if let Some(value) = topic.get(def.name) {
-        values.push(ConfigValue::set(def.name, value.clone(), Source::Topic));
-    }
-    for (source, settings) in broker.sources() {
-        if let Some((name, value)) = find_synonym(def.name, settings) {
-            values.push(ConfigValue::set(name, value, source));
-        }
-    }
-
-    // Kafka lists only the first synonym, and only if that has a default.
-    let name = synonyms(def.name).first().map(|(name, _)| *name);
-    let name = name.filter(|name| find(table::BROKER, name).is_some_and(|behind| behind.default.is_some()));
-    values.push(ConfigValue::default_of(def, name.map(str::to_owned)));
-    values
-}
-
-/// Returns all values of a broker setting. The first one is in force.
-pub fn broker_values(def: &ConfigDef, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let mut values = Vec::new();
-    for (source, settings) in broker.sources() {
-        if let Some(value) = settings.get(def.name) {
-            values.push(ConfigValue::set(def.name, value.clone(), source));
-        }
-    }
-
-    let name = if def.default.is_some() { Some(def.name.to_owned()) } else { None };
-    values.push(ConfigValue::default_of(def, name));
-    values
-}
-
-/// Returns all values of a group setting, which defaults to a broker setting, or of a client metrics setting. The first one
-/// is in force.
-pub fn group_values(def: &ConfigDef, own: &Settings, broker: &BrokerSettings<'_>) -> Vec<ConfigValue> {
-    let mut values = Vec::new();
-    if let Some(value) = own.get(def.name) {
-        values.push(ConfigValue::set(def.name, value.clone(), Source::Group));
-    }
-
-    let synonym = group_synonym(def.name);
-    if let Some(synonym) = &synonym {
-        for (source, settings) in broker.sources() {
-            if let Some(value) = settings.get(synonym) {
-                values.push(ConfigValue::set(synonym, value.clone(), source));
-            }
-        }
-    }
-
-    values.push(ConfigValue::default_of(def, synonym));
-    values
-}
-
-/// Returns the broker setting that a group setting defaults to.
-fn group_synonym(name: &str) -> Option<String> {
-    find(table::GROUP, name)?;
-    let behind = match name {
-        "streams.assignor.name" => "group.streams.assignors".to_owned(),
-        name => format!("group.{name}"),
-    };
-    Some(if find(table::BROKER, &behind).is_some() { behind } else { name.to_owned() })
-}
-
-/// Returns the value of a topic setting that is in force.
-pub(crate) fn topic_value(name: &str, topic: &Settings, broker: &BrokerSettings<'_>) -> String {
-    let first = find(table::TOPIC, name).and_then(|def| topic_values(def, topic, broker).into_iter().next());
-    first.and_then(|described| described.value).unwrap_or_default()
-}
-
-/// Returns the value of a broker setting that is in force.
-pub fn broker_value(name: &str, broker: &BrokerSettings<'_>) -> String {
-    let first = find(table::BROKER, name).and_then(|def| broker_values(def, broker).into_iter().next());
-    first.and_then(|described| described.value).unwrap_or_default()
-}
-
 impl<'a> BrokerSettings<'a> {
-    /// Returns the value that was set, if any, for names without a default.
-    pub fn get(&self, name: &str) -> Option<&'a str> {
-        self.sources().into_iter().find_map(|(_, settings)| settings.get(name)).map(String::as_str)
+    /// Returns the settings of a broker for which nothing is set at runtime.
+    pub fn at_start(fixed: &'a Settings) -> Self {
+        static NONE: Settings = Settings::new();
+        Self { broker: &NONE, default_broker: &NONE, fixed }
     }
 
-    fn sources(&self) -> [(Source, &'a Settings); 3] {
-        [(Source::Broker, self.broker), (Source::DefaultBroker, self.default_broker), (Source::Static, self.fixed)]
+    /// Returns all values of a broker setting. The first one is in force.
+    pub fn describe(&self, definition: &ConfigDef) -> Vec<ConfigValue> {
+        let default_name = definition.default.map(|_| definition.name);
+        described(definition, self.texts(&[definition.name]), default_name)
+    }
+
+    /// Returns the lowest and the highest value that a group may have for a setting.
+    pub(super) fn limits_of(&self, definition: &ConfigDef) -> (i32, i32) {
+        let lowest = definition.lower_limit.map_or(i32::MIN, |limit| limit.get(self));
+        let highest = definition.upper_limit.map_or(i32::MAX, |limit| limit.get(self));
+        (lowest, highest)
+    }
+
+    /// Returns the text of the first of these names in each source, the nearest source first.
+    fn texts(&self, names: &[&'static str]) -> impl Iterator<Item = SetText<'a>> {
+        let sources =
+            [(Source::Broker, self.broker), (Source::DefaultBroker, self.default_broker), (Source::Static, self.fixed)];
+        sources.into_iter().filter_map(move |(source, settings)| {
+            names.iter().find_map(|&name| Some(SetText { name, text: settings.get(name)?.into(), source }))
+        })
+    }
+}
+
+impl Values for BrokerSettings<'_> {
+    fn text(&self, definition: &ConfigDef) -> Option<Cow<'_, str>> {
+        self.texts(&[definition.name]).next().map(|nearest| nearest.text)
+    }
+}
+
+impl<'a> ResourceSettings<'a> {
+    /// Returns the settings of a topic that has set `own`.
+    pub fn of_topic(own: &'a Settings, broker: BrokerSettings<'a>) -> Self {
+        Self { own, source: Source::Topic, broker }
+    }
+
+    /// Returns the settings of a group that has set `own`.
+    pub fn of_group(own: &'a Settings, broker: BrokerSettings<'a>) -> Self {
+        Self { own, source: Source::Group, broker }
+    }
+
+    /// Returns all values of a setting. The first one is in force.
+    pub fn describe(&self, definition: &ConfigDef) -> Vec<ConfigValue> {
+        described(definition, self.texts(definition), self.name_of_default(definition))
+    }
+
+    /// Returns the canonical text of the value in force.
+    pub fn value(&self, definition: &ConfigDef) -> String {
+        self.describe(definition).swap_remove(0).value.unwrap_or_default()
+    }
+
+    /// Returns the name under which Kafka lists the default among the synonyms, if it does.
+    fn name_of_default(&self, definition: &ConfigDef) -> Option<&'static str> {
+        let synonym = definition.synonyms.first().copied();
+        if self.source == Source::Group {
+            return table::GROUP.find(definition.name).map(|_| synonym.unwrap_or(definition.name));
+        }
+        synonym.filter(|name| table::BROKER.find(name).is_some_and(|behind| behind.default.is_some()))
+    }
+
+    /// Returns the texts that are set for a setting, in its own unit. The nearest source is first.
+    fn texts(&self, definition: &ConfigDef) -> impl Iterator<Item = SetText<'a>> {
+        let name = definition.name;
+        let own = self.own.get(name).map(|text| SetText {
+            name,
+            text: self.within_limits(definition, text),
+            source: self.source,
+        });
+        let inherited = self.broker.texts(definition.synonyms).map(SetText::in_milliseconds);
+        own.into_iter().chain(inherited)
+    }
+
+    /// Moves the value of a group into the limits of the broker, which may have changed since it was set.
+    fn within_limits(&self, definition: &ConfigDef, text: &'a str) -> Cow<'a, str> {
+        if definition.upper_limit.is_none() {
+            return text.into();
+        }
+        let (lowest, highest) = self.broker.limits_of(definition);
+        i32::parse(text.trim()).map_or(text.into(), |own| own.min(highest).max(lowest).to_string().into())
+    }
+}
+
+impl Values for ResourceSettings<'_> {
+    fn text(&self, definition: &ConfigDef) -> Option<Cow<'_, str>> {
+        self.texts(definition).next().map(|nearest| nearest.text)
+    }
+}
+
+impl SetText<'_> {
+    /// Converts the value of a synonym in minutes or hours. A negative one means no limit, in any unit.
+    fn in_milliseconds(self) -> Self {
+        let unit_ms = match self.name.rsplit('.').next() {
+            Some("minutes") => 60_000,
+            Some("hours") => 3_600_000,
+            _ => return self,
+        };
+        match i64::parse(self.text.trim()) {
+            Ok(count @ 0..) => Self { text: count.saturating_mul(unit_ms).to_string().into(), ..self },
+            _ => self,
+        }
+    }
+}
+
+/// Returns the values that are set in their canonical spelling, and then the default.
+fn described<'a>(
+    definition: &ConfigDef,
+    texts: impl Iterator<Item = SetText<'a>>,
+    default_name: Option<&str>,
+) -> Vec<ConfigValue> {
+    let mut values = Vec::new();
+    for SetText { name, text, source } in texts {
+        values.push(ConfigValue { name: Some(name.to_owned()), value: Some(definition.canonical(&text)), source });
+    }
+
+    let value = definition.default.map(str::to_owned);
+    values.push(ConfigValue { name: default_name.map(str::to_owned), value, source: Source::Default });
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::declared::group::SHARE_DELIVERY_COUNT_LIMIT;
+    use crate::config::topic::TopicConfig;
+
+    fn settings(pairs: &[(&str, &str)]) -> Settings {
+        pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+    }
+
+    /// Older releases stored values as they were written, and some code compared that text.
+    #[test]
+    fn stored_values_in_another_spelling_take_effect_and_are_listed_canonically() {
+        let stored = settings(&[
+            ("delivery.delay.enable", " True"),
+            ("retention.ms", "+007 "),
+            ("cleanup.policy", "delete , compact"),
+        ]);
+        let plain =
+            settings(&[("delivery.delay.enable", "true"), ("retention.ms", "7"), ("cleanup.policy", "delete,compact")]);
+        let fixed = settings(&[("log.roll.hours", " 2 ")]);
+        let broker = BrokerSettings::at_start(&fixed);
+        assert_eq!(TopicConfig::of(&stored, broker), TopicConfig::of(&plain, broker));
+        assert_eq!(TopicConfig::of(&stored, broker).segment_ms, 7_200_000);
+
+        for (name, value) in &plain {
+            let definition = table::TOPIC.find(name).expect("a setting");
+            assert_eq!(ResourceSettings::of_topic(&stored, broker).value(definition), *value);
+        }
+    }
+
+    /// A group was listed with its own value after the broker's limit had been lowered below it.
+    #[test]
+    fn the_value_of_a_group_is_listed_within_the_limits_in_force() {
+        let own = settings(&[("share.delivery.count.limit", "10")]);
+        let fixed = settings(&[("group.share.max.delivery.count.limit", "7")]);
+        let group = ResourceSettings::of_group(&own, BrokerSettings::at_start(&fixed));
+        assert_eq!(group.value(SHARE_DELIVERY_COUNT_LIMIT.definition()), "7");
     }
 }

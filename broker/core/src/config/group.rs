@@ -1,10 +1,12 @@
 //! The broker's settings for groups, parsed.
 
-use std::str::FromStr;
-
-use super::describe::{BrokerSettings, broker_value};
+use super::declared::coordinator::*;
+use super::declared::group::{
+    CONSUMER_ASSIGNMENT_INTERVAL_MS, CONSUMER_HEARTBEAT_INTERVAL_MS, CONSUMER_SESSION_TIMEOUT_MS,
+};
+use super::describe::{BrokerSettings, ResourceSettings};
 use super::share::ShareConfig;
-use super::{Settings, find, table};
+use super::{Setting, Settings};
 
 /// The settings for groups that have an effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,6 +48,8 @@ pub struct ConsumerConfig {
 /// A broker setting that a group may override, within the broker's limits.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct LimitedValue {
+    /// The setting of the group.
+    setting: Setting<i32>,
     value: i32,
     min: i32,
     max: i32,
@@ -71,69 +75,62 @@ pub enum Assignor {
     Range,
 }
 
-/// The protocol changes that a group with members may make.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MigrationPolicy {
-    /// Both ways.
-    Bidirectional,
-    /// From classic to consumer.
-    Upgrade,
-    /// From consumer to classic.
-    Downgrade,
-    /// Neither.
-    Disabled,
+crate::choice! {
+    /// The protocol changes that a group with members may make.
+    pub enum MigrationPolicy {
+        /// Both ways.
+        Bidirectional = "bidirectional",
+        /// From classic to consumer.
+        Upgrade = "upgrade",
+        /// From consumer to classic.
+        Downgrade = "downgrade",
+        /// Neither.
+        Disabled = "disabled",
+    }
 }
 
 impl Default for GroupConfig {
     fn default() -> Self {
-        Self::from_values(&|name| find(table::BROKER, name).and_then(|def| def.default).unwrap_or_default().to_owned())
+        Self::of(&BrokerSettings::at_start(&Settings::new()))
     }
 }
 
 impl GroupConfig {
     /// Returns the settings in force on a broker.
     pub fn of(broker: &BrokerSettings<'_>) -> Self {
-        Self::from_values(&|name| broker_value(name, broker))
-    }
-
-    fn from_values(value: &dyn Fn(&str) -> String) -> Self {
         Self {
-            min_session_timeout_ms: number(value, "group.min.session.timeout.ms"),
-            max_session_timeout_ms: number(value, "group.max.session.timeout.ms"),
-            initial_rebalance_delay_ms: number(value, "group.initial.rebalance.delay.ms"),
-            max_size: number(value, "group.max.size"),
-            offset_metadata_max_bytes: number(value, "offset.metadata.max.bytes"),
-            offsets_retention_ms: number::<i64>(value, "offsets.retention.minutes").saturating_mul(60_000),
-            offsets_check_interval_ms: number(value, "offsets.retention.check.interval.ms"),
-            consumer: ConsumerConfig::from_values(value),
-            share: ShareConfig::from_values(value),
+            min_session_timeout_ms: GROUP_MIN_SESSION_TIMEOUT_MS.get(broker),
+            max_session_timeout_ms: GROUP_MAX_SESSION_TIMEOUT_MS.get(broker),
+            initial_rebalance_delay_ms: GROUP_INITIAL_REBALANCE_DELAY_MS.unsigned(broker),
+            max_size: GROUP_MAX_SIZE.size_limit(broker),
+            offset_metadata_max_bytes: OFFSET_METADATA_MAX_BYTES.unsigned(broker) as usize,
+            offsets_retention_ms: i64::from(OFFSETS_RETENTION_MINUTES.get(broker)) * 60_000,
+            offsets_check_interval_ms: OFFSETS_RETENTION_CHECK_INTERVAL_MS.unsigned(broker),
+            consumer: ConsumerConfig::of(broker),
+            share: ShareConfig::of(broker),
         }
     }
 }
 
 impl ConsumerConfig {
-    fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let bounded = |name| LimitedValue::read(value, "group.consumer", name);
-        let listed = value("group.consumer.assignors");
-        let assignors = listed.split(',').filter_map(|name| Assignor::from_name(name.trim())).collect();
+    fn of(broker: &BrokerSettings<'_>) -> Self {
+        let listed = GROUP_CONSUMER_ASSIGNORS.get(broker);
         Self {
-            session_timeout_ms: bounded("session.timeout.ms"),
-            heartbeat_interval_ms: bounded("heartbeat.interval.ms"),
-            assignment_interval_ms: bounded("assignment.interval.ms"),
-            max_size: number(value, "group.consumer.max.size"),
-            assignors,
-            migration: MigrationPolicy::from_name(&value("group.consumer.migration.policy"))
-                .unwrap_or(MigrationPolicy::Bidirectional),
+            session_timeout_ms: LimitedValue::new(CONSUMER_SESSION_TIMEOUT_MS, broker),
+            heartbeat_interval_ms: LimitedValue::new(CONSUMER_HEARTBEAT_INTERVAL_MS, broker),
+            assignment_interval_ms: LimitedValue::new(CONSUMER_ASSIGNMENT_INTERVAL_MS, broker),
+            max_size: GROUP_CONSUMER_MAX_SIZE.size_limit(broker),
+            assignors: listed.iter().filter_map(|name| Assignor::from_name(name)).collect(),
+            migration: GROUP_CONSUMER_MIGRATION_POLICY.get(broker),
         }
     }
 
     /// Returns the settings in force for a group that has set `own`.
     pub fn for_group(&self, own: &Settings) -> ConsumerSettings {
-        let session = self.session_timeout_ms.of(own.get("consumer.session.timeout.ms"));
         ConsumerSettings {
-            session_timeout_ms: u64::try_from(session).unwrap_or(0),
-            heartbeat_interval_ms: self.heartbeat_interval_ms.of(own.get("consumer.heartbeat.interval.ms")),
-            assignment_interval_ms: self.assignment_interval_ms.of(own.get("consumer.assignment.interval.ms")).into(),
+            session_timeout_ms: u64::try_from(self.session_timeout_ms.of(own)).unwrap_or(0),
+            heartbeat_interval_ms: self.heartbeat_interval_ms.of(own),
+            assignment_interval_ms: self.assignment_interval_ms.of(own).into(),
         }
     }
 
@@ -144,18 +141,16 @@ impl ConsumerConfig {
 }
 
 impl LimitedValue {
-    /// Reads `PREFIX.NAME`, `PREFIX.min.NAME` and `PREFIX.max.NAME`.
-    pub(super) fn read(value: &dyn Fn(&str) -> String, prefix: &str, name: &str) -> Self {
-        Self {
-            value: number(value, &format!("{prefix}.{name}")),
-            min: number(value, &format!("{prefix}.min.{name}")),
-            max: number(value, &format!("{prefix}.max.{name}")),
-        }
+    /// Reads what a broker has for a group setting: its default, and its limits.
+    pub(super) fn new(setting: Setting<i32>, broker: &BrokerSettings<'_>) -> Self {
+        let value = setting.get(&ResourceSettings::of_group(&Settings::new(), *broker));
+        let (min, max) = broker.limits_of(setting.definition());
+        Self { setting, value, min, max }
     }
 
-    pub(super) fn of(&self, own: Option<&String>) -> i32 {
-        let own = own.and_then(|own| own.trim().parse::<i32>().ok());
-        own.map_or(self.value, |own| own.min(self.max).max(self.min))
+    /// Returns the value in force for a group that has set `own`.
+    pub(super) fn of(&self, own: &Settings) -> i32 {
+        self.setting.if_set(own).map_or(self.value, |own| own.min(self.max).max(self.min))
     }
 }
 
@@ -177,16 +172,6 @@ impl Assignor {
 }
 
 impl MigrationPolicy {
-    pub(super) fn from_name(name: &str) -> Option<Self> {
-        match name.trim().to_ascii_lowercase().as_str() {
-            "bidirectional" => Some(Self::Bidirectional),
-            "upgrade" => Some(Self::Upgrade),
-            "downgrade" => Some(Self::Downgrade),
-            "disabled" => Some(Self::Disabled),
-            _ => None,
-        }
-    }
-
     /// Whether a classic group may become a consumer group.
     pub fn upgrades(self) -> bool {
         matches!(self, Self::Bidirectional | Self::Upgrade)
@@ -196,12 +181,4 @@ impl MigrationPolicy {
     pub fn downgrades(self) -> bool {
         matches!(self, Self::Bidirectional | Self::Downgrade)
     }
-}
-
-/// Parses a checked setting, or else its default.
-pub(super) fn number<T: FromStr + Default>(value: &dyn Fn(&str) -> String, name: &str) -> T {
-    if let Ok(number) = value(name).trim().parse() {
-        return number;
-    }
-    find(table::BROKER, name).and_then(|def| def.default?.parse().ok()).unwrap_or_default()
 }

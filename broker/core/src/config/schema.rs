@@ -1,20 +1,12 @@
 //! The settings of a topic that concern the schemas of its records.
 
-use super::Settings;
+use super::declared::topic::*;
+use super::{ConfigType, Setting, Settings, Value};
 
 /// The context of all subjects that name none.
 pub const DEFAULT_CONTEXT: &str = ".";
 /// The longest name of a context, without its leading dot.
 const CONTEXT_BYTES: usize = 254;
-
-pub(super) const CONTEXT: &str = "schema.context";
-/// The strategies, and the classes that stand for them in Confluent's settings.
-pub(super) const STRATEGIES: [&str; 3] = ["topic", "record", "topic-record"];
-pub(super) const STRATEGY_CLASSES: [&str; 3] = [
-    "io.confluent.kafka.serializers.subject.TopicNameStrategy",
-    "io.confluent.kafka.serializers.subject.RecordNameStrategy",
-    "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
-];
 
 /// Where the schemas of a topic are, and what a produce has to prove.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,38 +28,72 @@ pub struct SchemaRule {
     pub strategy: Strategy,
 }
 
-/// What a produce checks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Validation {
-    /// Nothing.
-    None,
-    /// That the id is that of a live version of the record's subject.
-    Id,
-    /// That, and that the payload fits the schema.
-    Full,
+crate::choice! {
+    /// What a produce checks.
+    pub enum Validation {
+        /// Nothing.
+        None = "none",
+        /// That the id is that of a live version of the record's subject.
+        Id = "id",
+        /// The id, and that the payload fits the schema.
+        Full = "full",
+    }
 }
 
-/// How the subject of a record is named.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Strategy {
-    /// `TOPIC-key` or `TOPIC-value`.
-    Topic,
-    /// The name of the record's type.
-    Record,
-    /// The topic, a hyphen, and the name of the record's type.
-    TopicRecord,
+crate::choice! {
+    /// How the subject of a record is named.
+    pub enum Strategy {
+        /// `TOPIC-key` or `TOPIC-value`.
+        Topic = "topic",
+        /// The name of the record's type.
+        Record = "record",
+        /// The topic, a hyphen, and the name of the record's type.
+        TopicRecord = "topic-record",
+    }
 }
+
+crate::choice! {
+    /// The class that stands for a [`Strategy`] in Confluent's settings.
+    pub enum StrategyClass {
+        /// [`Strategy::Topic`]
+        Topic = "io.confluent.kafka.serializers.subject.TopicNameStrategy",
+        /// [`Strategy::Record`]
+        Record = "io.confluent.kafka.serializers.subject.RecordNameStrategy",
+        /// [`Strategy::TopicRecord`]
+        TopicRecord = "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
+    }
+}
+
+/// The value of `schema.context`: the name of a context, with its dot.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SchemaContext(pub String);
+
+/// The settings for keys, or for values. Each has two names, of which the one counts that is not at its default.
+struct RuleSettings {
+    validation: Setting<Validation>,
+    confluent_validation: Setting<bool>,
+    strategy: Setting<Strategy>,
+    confluent_strategy: Setting<StrategyClass>,
+}
+
+const OF_KEYS: RuleSettings = RuleSettings {
+    validation: KEY_SCHEMA_VALIDATION,
+    confluent_validation: CONFLUENT_KEY_SCHEMA_VALIDATION,
+    strategy: KEY_SUBJECT_NAME_STRATEGY,
+    confluent_strategy: CONFLUENT_KEY_SUBJECT_NAME_STRATEGY,
+};
+
+const OF_VALUES: RuleSettings = RuleSettings {
+    validation: VALUE_SCHEMA_VALIDATION,
+    confluent_validation: CONFLUENT_VALUE_SCHEMA_VALIDATION,
+    strategy: VALUE_SUBJECT_NAME_STRATEGY,
+    confluent_strategy: CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY,
+};
 
 impl SchemaRules {
-    /// Parses checked values.
-    pub fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let context = parse_context(&value(CONTEXT)).unwrap_or_else(|_| DEFAULT_CONTEXT.to_owned());
-        Self { context, key: SchemaRule::of("key", value), value: SchemaRule::of("value", value) }
-    }
-
-    /// Parses the checked settings of a topic.
+    /// Returns the rules of a topic that has these settings.
     pub fn of(topic: &Settings) -> Self {
-        Self::from_values(&|name| topic.get(name).cloned().unwrap_or_default())
+        Self { context: SCHEMA_CONTEXT.get(topic).0, key: OF_KEYS.rule(topic), value: OF_VALUES.rule(topic) }
     }
 
     /// Whether a produce checks anything.
@@ -77,57 +103,62 @@ impl SchemaRules {
 }
 
 impl SchemaRule {
-    /// Of a setting and Confluent's name for it, the one counts that is not at its default.
-    fn of(part: &str, value: &dyn Fn(&str) -> String) -> Self {
-        let is_on = value(&format!("confluent.{part}.schema.validation")).trim().eq_ignore_ascii_case("true");
-        let validation = match value(&format!("{part}.schema.validation")).as_str() {
-            "full" => Validation::Full,
-            other if is_on || other == "id" => Validation::Id,
-            _ => Validation::None,
-        };
-        let [own, confluent] = strategies(part, value);
-        Self { validation, strategy: if own == Strategy::Topic { confluent } else { own } }
-    }
-
     /// Whether the check needs the parsed schema.
     pub fn needs_parsing(self) -> bool {
         self.validation == Validation::Full || self.validation == Validation::Id && self.strategy != Strategy::Topic
     }
 }
 
+impl RuleSettings {
+    fn rule(&self, topic: &Settings) -> SchemaRule {
+        let validation = match self.validation.get(topic) {
+            Validation::None if self.confluent_validation.get(topic) => Validation::Id,
+            own => own,
+        };
+        let strategy = match self.strategy.get(topic) {
+            Strategy::Topic => self.confluent_strategy.get(topic).into(),
+            own => own,
+        };
+        SchemaRule { validation, strategy }
+    }
+
+    fn check(&self, topic: &Settings) -> Result<(), String> {
+        let Self { validation, confluent_validation, strategy, confluent_strategy } = *self;
+        if validation.if_set(topic) == Some(Validation::None) && confluent_validation.get(topic) {
+            return Err(format!("{validation}=none contradicts {confluent_validation}=true: unset one of them"));
+        }
+
+        let own = strategy.get(topic);
+        let confluent = Strategy::from(confluent_strategy.get(topic));
+        if own != confluent && own != Strategy::Topic && confluent != Strategy::Topic {
+            return Err(format!("{strategy} and {confluent_strategy} name different strategies: set only one of them"));
+        }
+        Ok(())
+    }
+}
+
+impl From<StrategyClass> for Strategy {
+    fn from(class: StrategyClass) -> Self {
+        match class {
+            StrategyClass::Topic => Self::Topic,
+            StrategyClass::Record => Self::Record,
+            StrategyClass::TopicRecord => Self::TopicRecord,
+        }
+    }
+}
+
+impl Value for SchemaContext {
+    const KIND: ConfigType = ConfigType::Text;
+
+    fn parse(text: &str) -> Result<Self, String> {
+        parse_context(text).map(Self)
+    }
+}
+
 /// Checks that the two names of a setting do not contradict each other.
 pub(super) fn check_other_names(topic: &Settings) -> Result<(), String> {
-    let rules = SchemaRules::of(topic);
-    for (part, rule) in [("key", rules.key), ("value", rules.value)] {
-        let name = format!("{part}.schema.validation");
-        if rule.validation != Validation::None && topic.get(&name).is_some_and(|own| own == "none") {
-            return Err(format!("{name}=none contradicts confluent.{name}=true: unset one of them"));
-        }
-        let [own, confluent] = strategies(part, &|name| topic.get(name).cloned().unwrap_or_default());
-        if own != confluent && own != Strategy::Topic && confluent != Strategy::Topic {
-            let name = format!("{part}.subject.name.strategy");
-            return Err(format!("{name} and confluent.{name} name different strategies: set only one of them"));
-        }
-    }
-    Ok(())
-}
-
-/// Returns the strategy under our name, and that under Confluent's.
-fn strategies(part: &str, value: &dyn Fn(&str) -> String) -> [Strategy; 2] {
-    let own = value(&format!("{part}.subject.name.strategy"));
-    let confluent = value(&format!("confluent.{part}.subject.name.strategy"));
-    [parse_strategy(&own, STRATEGIES), parse_strategy(&confluent, STRATEGY_CLASSES)]
-}
-
-fn parse_strategy(given: &str, names: [&str; 3]) -> Strategy {
-    let [_topic, record, topic_record] = names;
-    if given == record {
-        Strategy::Record
-    } else if given == topic_record {
-        Strategy::TopicRecord
-    } else {
-        Strategy::Topic
-    }
+    OF_KEYS.check(topic)?;
+    OF_VALUES.check(topic)
 }
 
 /// Reads the name of a context, with or without its dot and colons.

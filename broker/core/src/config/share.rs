@@ -1,7 +1,41 @@
 //! The broker's settings for share groups, parsed.
 
-use super::Settings;
-use super::group::{LimitedValue, number};
+use super::declared::group::*;
+use super::declared::share_coordinator::{GROUP_SHARE_MAX_SHARE_SESSIONS, GROUP_SHARE_MAX_SIZE};
+use super::describe::BrokerSettings;
+use super::group::LimitedValue;
+use super::{ConfigType, Settings, Value};
+
+crate::choice! {
+    /// Which records of transactions a reader gets.
+    pub enum IsolationLevel {
+        /// Only those of committed transactions.
+        ReadCommitted = "read_committed",
+        /// Also those of open and aborted transactions.
+        ReadUncommitted = "read_uncommitted",
+    }
+}
+
+crate::choice! {
+    /// What happens to a dead letter that cannot be written.
+    pub enum LetterFailure {
+        /// The node tries until it is written.
+        Retry = "retry",
+        /// The node counts and drops it after five tries.
+        Drop = "drop",
+    }
+}
+
+/// The value of `share.auto.offset.reset`: where a group begins in a topic that is new to it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum OffsetReset {
+    /// At the log start.
+    Earliest,
+    /// After the records that exist.
+    Latest,
+    /// At the first record that is at most this many ms old.
+    Age(u64),
+}
 
 /// `group.share.*`
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,36 +70,52 @@ pub struct ShareSettings {
 }
 
 impl ShareConfig {
-    pub(super) fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let limited = |name| LimitedValue::read(value, "group.share", name);
+    pub(super) fn of(broker: &BrokerSettings<'_>) -> Self {
         Self {
-            session_timeout_ms: limited("session.timeout.ms"),
-            heartbeat_interval_ms: limited("heartbeat.interval.ms"),
-            assignment_interval_ms: limited("assignment.interval.ms"),
-            lock_ms: limited("record.lock.duration.ms"),
-            attempt_limit: limited("delivery.count.limit"),
-            window: limited("partition.max.record.locks"),
-            max_size: number(value, "group.share.max.size"),
-            max_sessions: number(value, "group.share.max.share.sessions"),
+            session_timeout_ms: LimitedValue::new(SHARE_SESSION_TIMEOUT_MS, broker),
+            heartbeat_interval_ms: LimitedValue::new(SHARE_HEARTBEAT_INTERVAL_MS, broker),
+            assignment_interval_ms: LimitedValue::new(SHARE_ASSIGNMENT_INTERVAL_MS, broker),
+            lock_ms: LimitedValue::new(SHARE_RECORD_LOCK_DURATION_MS, broker),
+            attempt_limit: LimitedValue::new(SHARE_DELIVERY_COUNT_LIMIT, broker),
+            window: LimitedValue::new(SHARE_PARTITION_MAX_RECORD_LOCKS, broker),
+            max_size: GROUP_SHARE_MAX_SIZE.size_limit(broker),
+            max_sessions: GROUP_SHARE_MAX_SHARE_SESSIONS.size_limit(broker),
         }
     }
 
     /// Returns the settings in force for a group that has set `own`.
     pub fn for_group(&self, own: &Settings) -> ShareSettings {
-        let positive = |value: &LimitedValue, name: &str| value.of(own.get(name)).max(1).unsigned_abs();
+        let positive = |value: &LimitedValue| value.of(own).max(1).unsigned_abs();
         ShareSettings {
-            session_timeout_ms: positive(&self.session_timeout_ms, "share.session.timeout.ms").into(),
-            heartbeat_interval_ms: self.heartbeat_interval_ms.of(own.get("share.heartbeat.interval.ms")),
-            assignment_interval_ms: self.assignment_interval_ms.of(own.get("share.assignment.interval.ms")).into(),
-            lock_ms: positive(&self.lock_ms, "share.record.lock.duration.ms").into(),
-            attempt_limit: positive(&self.attempt_limit, "share.delivery.count.limit"),
-            window: positive(&self.window, "share.partition.max.record.locks") as usize,
+            session_timeout_ms: positive(&self.session_timeout_ms).into(),
+            heartbeat_interval_ms: self.heartbeat_interval_ms.of(own),
+            assignment_interval_ms: self.assignment_interval_ms.of(own).into(),
+            lock_ms: positive(&self.lock_ms).into(),
+            attempt_limit: positive(&self.attempt_limit),
+            window: positive(&self.window) as usize,
+        }
+    }
+}
+
+impl Value for OffsetReset {
+    const KIND: ConfigType = ConfigType::Text;
+
+    fn parse(text: &str) -> Result<Self, String> {
+        match text {
+            "earliest" => Ok(Self::Earliest),
+            "latest" => Ok(Self::Latest),
+            _ if let Some(duration) = text.strip_prefix("by_duration:") => {
+                let advice = "write it like by_duration:PT1H30M or by_duration:P2D";
+                let age_ms = parse_duration_ms(duration);
+                age_ms.map(Self::Age).ok_or_else(|| format!("{text} has no duration of ISO 8601: {advice}"))
+            }
+            _ => Err(format!("{text} is not one of earliest, latest and by_duration:<duration>")),
         }
     }
 }
 
 /// Parses a duration of ISO 8601 as Java does, such as `PT1H30M` or `P2DT0.5S`. Returns `None` for a negative one, too.
-pub fn parse_duration_ms(text: &str) -> Option<u64> {
+fn parse_duration_ms(text: &str) -> Option<u64> {
     let text = text.trim().to_ascii_uppercase();
     let rest = text.trim_start_matches('+').strip_prefix('P')?;
     let (days, mut time) = rest.split_once('T').unwrap_or((rest, ""));

@@ -1,472 +1,158 @@
-//! Every setting of Kafka 4.4 with its type and default, and what it does in Highwater.
-//!
-//! The documentation of a setting without effect begins with "Has no effect", which a test compares with `docs/reference/configuration.md`.
+//! The settings of each kind of resource, by name.
 
-use super::{ConfigDef, ConfigType::*};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use super::ConfigDef;
+use super::declared::{
+    broker, coordinator, group, no_effect, security, share_coordinator, streams, tiering, topic, topic_defaults,
+    topic_tiering,
+};
 
 /// Topic settings.
-#[rustfmt::skip]
-pub const TOPIC: &[ConfigDef] = &[
-    ConfigDef { name: "cleanup.policy", kind: List, default: Some("delete"), read_only: false, sensitive: false, doc: "What to do with old segments: delete removes them by age and size, compact keeps the newest record of each key." },
-    ConfigDef { name: "compaction.keep.last.record", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether compaction keeps the record at the last offset of a partition. If that is a tombstone, its key is not erased until another record follows." },
-    ConfigDef { name: "compression.gzip.level", kind: Int, default: Some("-1"), read_only: false, sensitive: false, doc: "The gzip level that the broker compresses with; -1 for the codec's default." },
-    ConfigDef { name: "compression.lz4.level", kind: Int, default: Some("9"), read_only: false, sensitive: false, doc: "Has no effect: the LZ4 encoder has only one level." },
-    ConfigDef { name: "compression.type", kind: Text, default: Some("producer"), read_only: false, sensitive: false, doc: "producer keeps batches as they were sent; with any other value the broker recompresses them." },
-    ConfigDef { name: "compression.zstd.level", kind: Int, default: Some("3"), read_only: false, sensitive: false, doc: "The zstd level that the broker compresses with." },
-    ConfigDef { name: "confluent.key.schema.validation", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "With true, key.schema.validation is at least id." },
-    ConfigDef { name: "confluent.key.subject.name.strategy", kind: Text, default: Some("io.confluent.kafka.serializers.subject.TopicNameStrategy"), read_only: false, sensitive: false, doc: "Another name for key.subject.name.strategy, with the name of a class as its value." },
-    ConfigDef { name: "confluent.value.schema.validation", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "With true, value.schema.validation is at least id." },
-    ConfigDef { name: "confluent.value.subject.name.strategy", kind: Text, default: Some("io.confluent.kafka.serializers.subject.TopicNameStrategy"), read_only: false, sensitive: false, doc: "Another name for value.subject.name.strategy, with the name of a class as its value." },
-    ConfigDef { name: "delete.protection", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether requests to delete the topic are rejected. Retention and DeleteRecords still delete its records." },
-    ConfigDef { name: "delete.retention.ms", kind: Long, default: Some("86400000"), read_only: false, sensitive: false, doc: "How long compaction keeps tombstones, in milliseconds." },
-    ConfigDef { name: "delivery.delay.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether queues hold a record back until the time in its header x-deliver-at. A compacted topic cannot have it." },
-    ConfigDef { name: "errors.deadletterqueue.group.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether share groups may write their dead letters to this topic." },
-    ConfigDef { name: "file.delete.delay.ms", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: files are deleted as soon as the deletion is committed and no reader uses them." },
-    ConfigDef { name: "flush.messages", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "flush.mode", kind: Text, default: Some("fsync"), read_only: false, sensitive: false, doc: "When acks=all is answered: with fsync once the record is on stable storage, with os once it is in the page cache, like Kafka." },
-    ConfigDef { name: "flush.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "follower.replication.throttled.replicas", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect: the throttled rates of the brokers apply to every move." },
-    ConfigDef { name: "index.interval.bytes", kind: Int, default: Some("4096"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
-    ConfigDef { name: "key.schema.validation", kind: Text, default: Some("none"), read_only: false, sensitive: false, doc: "What a produce checks in each key: none, id (its schema is a live version of its subject), or full (it also fits that schema)." },
-    ConfigDef { name: "key.subject.name.strategy", kind: Text, default: Some("topic"), read_only: false, sensitive: false, doc: "The subject against which a key is validated: topic for TOPIC-key, record for the name of its type, or topic-record for both." },
-    ConfigDef { name: "leader.replication.throttled.replicas", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect: the throttled rates of the brokers apply to every move." },
-    ConfigDef { name: "local.retention.bytes", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "Most bytes of a tiered partition on each disk. Older segments are deleted there once the bucket has them. -2 means retention.bytes, and -1 no limit." },
-    ConfigDef { name: "local.retention.ms", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "How long records of a tiered topic stay on the disks, once the bucket has them. -2 means retention.ms, and -1 no limit." },
-    ConfigDef { name: "max.compaction.lag.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "The longest time that a record stays uncompacted, in milliseconds. It also holds without further writes." },
-    ConfigDef { name: "max.decompressed.message.bytes", kind: Int, default: Some("268435456"), read_only: false, sensitive: false, doc: "The largest size of a batch that the broker has to decompress, in bytes, after decompression." },
-    ConfigDef { name: "max.message.bytes", kind: Int, default: Some("1048588"), read_only: false, sensitive: false, doc: "The largest record batch that is accepted, in bytes." },
-    ConfigDef { name: "message.timestamp.after.max.ms", kind: Long, default: Some("3600000"), read_only: false, sensitive: false, doc: "How far a record's timestamp may be ahead of the broker's clock, in milliseconds." },
-    ConfigDef { name: "message.timestamp.before.max.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "How far a record's timestamp may be behind the broker's clock, in milliseconds." },
-    ConfigDef { name: "message.timestamp.type", kind: Text, default: Some("CreateTime"), read_only: false, sensitive: false, doc: "CreateTime keeps the producer's timestamps; LogAppendTime replaces them with the broker's." },
-    ConfigDef { name: "min.cleanable.dirty.ratio", kind: Double, default: Some("0.5"), read_only: false, sensitive: false, doc: "A log is compacted when this share of its sealed segments was written since the last compaction." },
-    ConfigDef { name: "min.compaction.lag.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "The shortest time that a record stays uncompacted, in milliseconds." },
-    ConfigDef { name: "min.insync.replicas", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Replicas that must have a record durably before acks=all is answered, if that is more than a majority." },
-    ConfigDef { name: "preallocate", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: segment files grow as they are written." },
-    ConfigDef { name: "remote.copy.lag.bytes", kind: Long, default: Some("-1"), read_only: false, sensitive: false, doc: "A segment is uploaded once so many bytes follow it, or as remote.copy.lag.ms says. -1 means local.retention.bytes." },
-    ConfigDef { name: "remote.copy.lag.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "A segment is uploaded once its newest record is this old, or as remote.copy.lag.bytes says. -1 means local.retention.ms." },
-    ConfigDef { name: "remote.log.copy.disable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Stops all uploads of this topic, also those of backups. What the bucket has stays readable." },
-    ConfigDef { name: "remote.log.delete.on.disable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Allows switching remote.storage.enable off, which deletes the records that only the bucket has." },
-    ConfigDef { name: "remote.storage.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Uploads full segments to remote.bucket, so that the disks need only keep what local.retention.ms and local.retention.bytes say." },
-    ConfigDef { name: "retention.bytes", kind: Long, default: Some("-1"), read_only: false, sensitive: false, doc: "How many bytes a partition keeps; -1 for no limit." },
-    ConfigDef { name: "retention.ms", kind: Long, default: Some("604800000"), read_only: false, sensitive: false, doc: "How long a record is kept, in milliseconds; -1 for no limit." },
-    ConfigDef { name: "schema.context", kind: Text, default: Some("."), read_only: false, sensitive: false, doc: "The context of the schema registry in which nodes look for the schemas of the topic's records." },
-    ConfigDef { name: "segment.bytes", kind: Int, default: Some("1073741824"), read_only: false, sensitive: false, doc: "The size at which a new segment is started, in bytes." },
-    ConfigDef { name: "segment.index.bytes", kind: Int, default: Some("10485760"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
-    ConfigDef { name: "segment.jitter.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "Has no effect: segments roll by size and age only." },
-    ConfigDef { name: "segment.ms", kind: Long, default: Some("604800000"), read_only: false, sensitive: false, doc: "The age at which a new segment is started even if the last one is not full, in milliseconds." },
-    ConfigDef { name: "unclean.leader.election.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: only a replica with all committed records can become leader." },
-    ConfigDef { name: "value.schema.validation", kind: Text, default: Some("none"), read_only: false, sensitive: false, doc: "What a produce checks in each value: none, id (its schema is a live version of its subject), or full (it also fits that schema)." },
-    ConfigDef { name: "value.subject.name.strategy", kind: Text, default: Some("topic"), read_only: false, sensitive: false, doc: "The subject against which a value is validated: topic for TOPIC-value, record for the name of its type, or topic-record for both." },
-];
+pub static TOPIC: LazyLock<Table> = LazyLock::new(|| Table::of(&[topic::ALL, topic_tiering::ALL, no_effect::TOPIC]));
 
-/// Broker settings.
-#[rustfmt::skip]
-pub const BROKER: &[ConfigDef] = &[
-    ConfigDef { name: "add.partitions.to.txn.retry.backoff.max.ms", kind: Int, default: Some("100"), read_only: true, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "add.partitions.to.txn.retry.backoff.ms", kind: Int, default: Some("20"), read_only: true, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "advertised.listeners", kind: List, default: None, read_only: true, sensitive: false, doc: "The address that clients connect to, as PLAINTEXT://HOST:PORT. Same as node.advertise." },
-    ConfigDef { name: "allow.everyone.if.no.acl.found", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Whether ACLs allow everything on a resource for which no client has a rule." },
-    ConfigDef { name: "alter.config.policy.class.name", kind: Class, default: None, read_only: true, sensitive: false, doc: "Cannot be set, because there are no plug-ins." },
-    ConfigDef { name: "alter.log.dirs.replication.quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: a broker has one data directory." },
-    ConfigDef { name: "alter.log.dirs.replication.quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: a broker has one data directory." },
-    ConfigDef { name: "authorizer.class.name", kind: Text, default: Some(""), read_only: true, sensitive: false, doc: "With one of Kafka's authorizers, ACLs decide what clients may do. Without one, every client may do everything." },
-    ConfigDef { name: "auto.create.topics.enable", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether a metadata request for a topic that does not exist creates it." },
-    ConfigDef { name: "auto.leader.rebalance.enable", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Has no effect: leadership always returns to a healthy preferred leader within seconds." },
-    ConfigDef { name: "background.threads", kind: Int, default: Some("10"), read_only: false, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "broker.heartbeat.interval.ms", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "broker.id", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Kafka's older name for node.id." },
-    ConfigDef { name: "broker.rack", kind: Text, default: None, read_only: true, sensitive: false, doc: "The rack of this broker, for rack-aware placement." },
-    ConfigDef { name: "broker.session.timeout.ms", kind: Int, default: Some("9000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "client.quota.callback.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Cannot be set, because there are no plug-ins." },
-    ConfigDef { name: "cluster.balance", kind: Text, default: Some("manual"), read_only: false, sensitive: false, doc: "With auto, the cluster balances its replicas after a node has joined; with manual, only on command." },
-    ConfigDef { name: "compression.gzip.level", kind: Int, default: Some("-1"), read_only: false, sensitive: false, doc: "Default for the topic setting compression.gzip.level." },
-    ConfigDef { name: "compression.lz4.level", kind: Int, default: Some("9"), read_only: false, sensitive: false, doc: "Has no effect: the LZ4 encoder has only one level." },
-    ConfigDef { name: "compression.type", kind: Text, default: Some("producer"), read_only: false, sensitive: false, doc: "Default for the topic setting compression.type." },
-    ConfigDef { name: "compression.zstd.level", kind: Int, default: Some("3"), read_only: false, sensitive: false, doc: "Default for the topic setting compression.zstd.level." },
-    ConfigDef { name: "config.providers", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "The providers that replace placeholders in the configuration of a node when it starts." },
-    ConfigDef { name: "connection.failed.authentication.delay.ms", kind: Int, default: Some("100"), read_only: true, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "connections.max.idle.ms", kind: Long, default: Some("600000"), read_only: true, sensitive: false, doc: "Close connections that have been idle for this long, in milliseconds." },
-    ConfigDef { name: "connections.max.reauth.ms", kind: Long, default: Some("0"), read_only: true, sensitive: false, doc: "How long a login is valid. Clients log in again before its end, or are disconnected; 0 for no end." },
-    ConfigDef { name: "controlled.shutdown.enable", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Has no effect: a stopping broker always transfers its leaderships first." },
-    ConfigDef { name: "controller.listener.names", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "Listeners that are not advertised to clients. Nodes connect to each other on the ports in cluster.nodes." },
-    ConfigDef { name: "controller.quorum.append.linger.ms", kind: Int, default: Some("25"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.auto.join.enable", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.bootstrap.servers", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "The nodes of the cluster, if cluster.nodes is not set." },
-    ConfigDef { name: "controller.quorum.election.backoff.max.ms", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.election.timeout.ms", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.fetch.max.bytes", kind: Int, default: Some("1048576"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.fetch.snapshot.max.bytes", kind: Int, default: Some("1048576"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.fetch.timeout.ms", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.request.timeout.ms", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.retry.backoff.ms", kind: Int, default: Some("20"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quorum.voters", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "The nodes of the cluster, if cluster.nodes is not set." },
-    ConfigDef { name: "controller.quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "controller.socket.timeout.ms", kind: Int, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "cordoned.log.dirs", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "create.topic.policy.class.name", kind: Class, default: None, read_only: true, sensitive: false, doc: "Cannot be set, because there are no plug-ins." },
-    ConfigDef { name: "default.replication.factor", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Replicas of a topic that is created without a replication factor. If not set: three, or the number of brokers if there are fewer." },
-    ConfigDef { name: "delegation.token.expiry.check.interval.ms", kind: Long, default: Some("3600000"), read_only: true, sensitive: false, doc: "Has no effect: delegation tokens are not supported." },
-    ConfigDef { name: "delegation.token.expiry.time.ms", kind: Long, default: Some("86400000"), read_only: true, sensitive: false, doc: "Has no effect: delegation tokens are not supported." },
-    ConfigDef { name: "delegation.token.max.lifetime.ms", kind: Long, default: Some("604800000"), read_only: true, sensitive: false, doc: "Has no effect: delegation tokens are not supported." },
-    ConfigDef { name: "delegation.token.secret.key", kind: Password, default: None, read_only: true, sensitive: true, doc: "Has no effect: delegation tokens are not supported." },
-    ConfigDef { name: "delete.records.purgatory.purge.interval.requests", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: waiting requests are removed as soon as they are answered." },
-    ConfigDef { name: "delete.topic.enable", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether topics may be deleted." },
-    ConfigDef { name: "early.start.listeners", kind: List, default: None, read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "errors.deadletterqueue.auto.create.topics.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether a share group's topic for dead letters is created if it does not exist." },
-    ConfigDef { name: "errors.deadletterqueue.topic.name.prefix", kind: Text, default: Some("dlq."), read_only: false, sensitive: false, doc: "What the name of a share group's topic for dead letters must begin with." },
-    ConfigDef { name: "fetch.max.bytes", kind: Int, default: Some("57671680"), read_only: true, sensitive: false, doc: "The largest fetch response, in bytes." },
-    ConfigDef { name: "fetch.purgatory.purge.interval.requests", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: waiting requests are removed as soon as they are answered." },
-    ConfigDef { name: "follower.fetch.last.tiered.offset.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "follower.replication.throttled.rate", kind: Long, default: None, read_only: false, sensitive: false, doc: "The largest number of bytes per second that this broker receives for new replicas and as segment files." },
-    ConfigDef { name: "group.consumer.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "The shortest time between two target assignments of a consumer group, in milliseconds." },
-    ConfigDef { name: "group.consumer.assignors", kind: List, default: Some("uniform,range"), read_only: true, sensitive: false, doc: "The available assignors of consumer groups: uniform, range. The first is the default." },
-    ConfigDef { name: "group.consumer.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "How often members of a consumer group must send a heartbeat, in milliseconds." },
-    ConfigDef { name: "group.consumer.max.assignment.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "The largest value that a group may set for consumer.assignment.interval.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.max.heartbeat.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "The largest value that a group may set for consumer.heartbeat.interval.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.max.session.timeout.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "The largest value that a group may set for consumer.session.timeout.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.max.size", kind: Int, default: Some("2147483647"), read_only: true, sensitive: false, doc: "The largest number of members in a consumer group." },
-    ConfigDef { name: "group.consumer.migration.policy", kind: Text, default: Some("bidirectional"), read_only: true, sensitive: false, doc: "Whether a group with members may change from the classic to the consumer protocol (upgrade), back (downgrade), both ways (bidirectional) or not at all (disabled)." },
-    ConfigDef { name: "group.consumer.min.assignment.interval.ms", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "The smallest value that a group may set for consumer.assignment.interval.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.min.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "The smallest value that a group may set for consumer.heartbeat.interval.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.min.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "The smallest value that a group may set for consumer.session.timeout.ms, in milliseconds." },
-    ConfigDef { name: "group.consumer.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "How long a member of a consumer group may go without a heartbeat, in milliseconds." },
-    ConfigDef { name: "group.coordinator.append.linger.ms", kind: Int, default: Some("-1"), read_only: true, sensitive: false, doc: "How long to collect offset commits, joins and leaves before one flush makes them durable, in milliseconds. -1 means no wait, or 4 ms above 5,000 writes per second." },
-    ConfigDef { name: "group.coordinator.background.threads", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: coordinators have no threads of their own." },
-    ConfigDef { name: "group.coordinator.cached.buffer.max.bytes", kind: Int, default: Some("1048588"), read_only: false, sensitive: false, doc: "Has no effect: coordinators keep no buffers." },
-    ConfigDef { name: "group.coordinator.rebalance.protocols", kind: List, default: Some("classic,consumer,streams"), read_only: true, sensitive: false, doc: "Has no effect: the classic and consumer protocols are always enabled; streams groups are not supported yet." },
-    ConfigDef { name: "group.coordinator.threads", kind: Int, default: Some("4"), read_only: true, sensitive: false, doc: "Has no effect: coordinators have no threads of their own." },
-    ConfigDef { name: "group.initial.rebalance.delay.ms", kind: Int, default: Some("3000"), read_only: true, sensitive: false, doc: "How long the first rebalance of an empty classic group waits for more members, in milliseconds." },
-    ConfigDef { name: "group.max.session.timeout.ms", kind: Int, default: Some("1800000"), read_only: true, sensitive: false, doc: "The longest session timeout that a member of a classic group may ask for, in milliseconds." },
-    ConfigDef { name: "group.max.size", kind: Int, default: Some("2147483647"), read_only: true, sensitive: false, doc: "The largest number of members in a classic group." },
-    ConfigDef { name: "group.min.session.timeout.ms", kind: Int, default: Some("6000"), read_only: true, sensitive: false, doc: "The shortest session timeout that a member of a classic group may ask for, in milliseconds." },
-    ConfigDef { name: "group.share.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "The shortest time between two assignments of a share group, in milliseconds." },
-    ConfigDef { name: "group.share.assignors", kind: List, default: Some("simple"), read_only: true, sensitive: false, doc: "Has no effect: share groups have one assignor, simple." },
-    ConfigDef { name: "group.share.delivery.count.limit", kind: Int, default: Some("5"), read_only: true, sensitive: false, doc: "How often a record is delivered to a share group before it counts as rejected." },
-    ConfigDef { name: "group.share.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "How often members of a share group must send a heartbeat, in milliseconds." },
-    ConfigDef { name: "group.share.max.assignment.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "The highest share.assignment.interval.ms that a group may set." },
-    ConfigDef { name: "group.share.max.delivery.count.limit", kind: Int, default: Some("10"), read_only: true, sensitive: false, doc: "The highest share.delivery.count.limit that a group may set." },
-    ConfigDef { name: "group.share.max.heartbeat.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "The highest share.heartbeat.interval.ms that a group may set." },
-    ConfigDef { name: "group.share.max.partition.max.record.locks", kind: Int, default: Some("4000"), read_only: true, sensitive: false, doc: "The highest share.partition.max.record.locks that a group may set." },
-    ConfigDef { name: "group.share.max.record.lock.duration.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "The highest share.record.lock.duration.ms that a group may set." },
-    ConfigDef { name: "group.share.max.session.timeout.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "The highest share.session.timeout.ms that a group may set." },
-    ConfigDef { name: "group.share.max.share.sessions", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "The most share sessions on this broker. A share consumer has one on each broker that it reads from." },
-    ConfigDef { name: "group.share.max.size", kind: Int, default: Some("200"), read_only: true, sensitive: false, doc: "The most members of a share group." },
-    ConfigDef { name: "group.share.min.assignment.interval.ms", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "The lowest share.assignment.interval.ms that a group may set." },
-    ConfigDef { name: "group.share.min.delivery.count.limit", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "The lowest share.delivery.count.limit that a group may set." },
-    ConfigDef { name: "group.share.min.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "The lowest share.heartbeat.interval.ms that a group may set." },
-    ConfigDef { name: "group.share.min.partition.max.record.locks", kind: Int, default: Some("100"), read_only: true, sensitive: false, doc: "The lowest share.partition.max.record.locks that a group may set." },
-    ConfigDef { name: "group.share.min.record.lock.duration.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "The lowest share.record.lock.duration.ms that a group may set." },
-    ConfigDef { name: "group.share.min.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "The lowest share.session.timeout.ms that a group may set." },
-    ConfigDef { name: "group.share.partition.max.record.locks", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "The most records of one partition that a share group has taken and not finished." },
-    ConfigDef { name: "group.share.record.lock.duration.ms", kind: Int, default: Some("30000"), read_only: true, sensitive: false, doc: "How long a record stays locked for a worker of a share group, in milliseconds." },
-    ConfigDef { name: "group.share.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "How long a member of a share group may go without a heartbeat, in milliseconds." },
-    ConfigDef { name: "group.streams.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.assignors", kind: List, default: Some("sticky"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.initial.rebalance.delay.ms", kind: Int, default: Some("3000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.max.assignment.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.max.heartbeat.interval.ms", kind: Int, default: Some("15000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.max.session.timeout.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.max.size", kind: Int, default: Some("2147483647"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.max.standby.replicas", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.min.assignment.interval.ms", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.min.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.min.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.num.standby.replicas", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.rack.aware.assignment.tags", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.session.timeout.ms", kind: Int, default: Some("45000"), read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "group.streams.topology.description.plugin.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "initial.broker.registration.timeout.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "inter.broker.listener.name", kind: Text, default: None, read_only: true, sensitive: false, doc: "If this listener has TLS, nodes connect to each other with TLS, on the ports in cluster.nodes." },
-    ConfigDef { name: "kafka.metrics.polling.interval.secs", kind: Int, default: Some("10"), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "kafka.metrics.reporters", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "leader.imbalance.check.interval.seconds", kind: Long, default: Some("300"), read_only: true, sensitive: false, doc: "Has no effect: leadership always returns to a healthy preferred leader within seconds." },
-    ConfigDef { name: "leader.replication.throttled.rate", kind: Long, default: None, read_only: false, sensitive: false, doc: "The largest number of bytes per second that this broker sends to new replicas and as segment files." },
-    ConfigDef { name: "listener.security.protocol.map", kind: Text, default: Some("PLAINTEXT:PLAINTEXT"), read_only: false, sensitive: false, doc: "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL for each listener." },
-    ConfigDef { name: "listeners", kind: List, default: Some("PLAINTEXT://:9092"), read_only: false, sensitive: false, doc: "The address that the broker listens on, as PLAINTEXT://HOST:PORT. Same as node.kafka." },
-    ConfigDef { name: "log.cleaner.backoff.ms", kind: Long, default: Some("15000"), read_only: false, sensitive: false, doc: "How long compaction pauses when there is nothing to do, in milliseconds." },
-    ConfigDef { name: "log.cleaner.dedupe.buffer.size", kind: Long, default: Some("134217728"), read_only: false, sensitive: false, doc: "Memory for the keys of one compaction run, in bytes; each key takes 48 bytes." },
-    ConfigDef { name: "log.cleaner.delete.retention.ms", kind: Long, default: Some("86400000"), read_only: false, sensitive: false, doc: "Default for the topic setting delete.retention.ms." },
-    ConfigDef { name: "log.cleaner.enable", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether logs are compacted." },
-    ConfigDef { name: "log.cleaner.io.buffer.load.factor", kind: Double, default: Some("0.9"), read_only: false, sensitive: false, doc: "The share of log.cleaner.dedupe.buffer.size that is used." },
-    ConfigDef { name: "log.cleaner.io.buffer.size", kind: Int, default: Some("524288"), read_only: false, sensitive: false, doc: "Has no effect: compaction chooses its buffer sizes itself." },
-    ConfigDef { name: "log.cleaner.io.max.bytes.per.second", kind: Double, default: Some("1.7976931348623157E308"), read_only: false, sensitive: false, doc: "The largest number of bytes that compaction reads and writes per second." },
-    ConfigDef { name: "log.cleaner.max.compaction.lag.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Default for the topic setting max.compaction.lag.ms." },
-    ConfigDef { name: "log.cleaner.min.cleanable.ratio", kind: Double, default: Some("0.5"), read_only: false, sensitive: false, doc: "Default for the topic setting min.cleanable.dirty.ratio." },
-    ConfigDef { name: "log.cleaner.min.compaction.lag.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "Default for the topic setting min.compaction.lag.ms." },
-    ConfigDef { name: "log.cleaner.threads", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Has no effect: the threads of compaction follow the cores." },
-    ConfigDef { name: "log.cleanup.policy", kind: List, default: Some("delete"), read_only: false, sensitive: false, doc: "Default for the topic setting cleanup.policy." },
-    ConfigDef { name: "log.dir", kind: List, default: Some("/tmp/kafka-logs"), read_only: true, sensitive: false, doc: "The data directory. Same as log.dirs." },
-    ConfigDef { name: "log.dir.failure.timeout.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "log.dirs", kind: List, default: None, read_only: true, sensitive: false, doc: "The data directory; only one is supported. Same as node.dir." },
-    ConfigDef { name: "log.flush.interval.messages", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "log.flush.interval.ms", kind: Long, default: None, read_only: false, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "log.flush.mode", kind: Text, default: Some("fsync"), read_only: false, sensitive: false, doc: "Default for the topic setting flush.mode." },
-    ConfigDef { name: "log.flush.offset.checkpoint.interval.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "log.flush.scheduler.interval.ms", kind: Long, default: Some("9223372036854775807"), read_only: true, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "log.flush.start.offset.checkpoint.interval.ms", kind: Int, default: Some("60000"), read_only: true, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },
-    ConfigDef { name: "log.free.space.floor.bytes", kind: Long, default: Some("268435456"), read_only: true, sensitive: false, doc: "Reject records when fewer bytes than this are free on the disk. Reads continue." },
-    ConfigDef { name: "log.index.interval.bytes", kind: Int, default: Some("4096"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
-    ConfigDef { name: "log.index.size.max.bytes", kind: Int, default: Some("10485760"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
-    ConfigDef { name: "log.journal.dir", kind: Text, default: None, read_only: true, sensitive: false, doc: "A directory on another disk for the journal. A start moves the journal there." },
-    ConfigDef { name: "log.journal.file.bytes", kind: Long, default: Some("67108864"), read_only: true, sensitive: false, doc: "The size of a journal file, in bytes." },
-    ConfigDef { name: "log.local.retention.bytes", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "Default of local.retention.bytes." },
-    ConfigDef { name: "log.local.retention.ms", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "Default of local.retention.ms." },
-    ConfigDef { name: "log.message.timestamp.after.max.ms", kind: Long, default: Some("3600000"), read_only: false, sensitive: false, doc: "Default for the topic setting message.timestamp.after.max.ms." },
-    ConfigDef { name: "log.message.timestamp.before.max.ms", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Default for the topic setting message.timestamp.before.max.ms." },
-    ConfigDef { name: "log.message.timestamp.type", kind: Text, default: Some("CreateTime"), read_only: false, sensitive: false, doc: "Default for the topic setting message.timestamp.type." },
-    ConfigDef { name: "log.preallocate", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: segment files grow as they are written." },
-    ConfigDef { name: "log.remote.copy.lag.bytes", kind: Long, default: Some("-1"), read_only: false, sensitive: false, doc: "Default of remote.copy.lag.bytes." },
-    ConfigDef { name: "log.remote.copy.lag.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "Default of remote.copy.lag.ms." },
-    ConfigDef { name: "log.retention.bytes", kind: Long, default: Some("-1"), read_only: false, sensitive: false, doc: "Default for the topic setting retention.bytes." },
-    ConfigDef { name: "log.retention.check.interval.ms", kind: Long, default: Some("300000"), read_only: true, sensitive: false, doc: "How often to check for segments that retention deletes, in milliseconds." },
-    ConfigDef { name: "log.retention.hours", kind: Int, default: Some("168"), read_only: true, sensitive: false, doc: "Default for the topic setting retention.ms, in hours." },
-    ConfigDef { name: "log.retention.minutes", kind: Int, default: None, read_only: true, sensitive: false, doc: "Default for the topic setting retention.ms, in minutes." },
-    ConfigDef { name: "log.retention.ms", kind: Long, default: None, read_only: false, sensitive: false, doc: "Default for the topic setting retention.ms." },
-    ConfigDef { name: "log.roll.hours", kind: Int, default: Some("168"), read_only: true, sensitive: false, doc: "Default for the topic setting segment.ms, in hours." },
-    ConfigDef { name: "log.roll.jitter.hours", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "Has no effect: segments roll by size and age only." },
-    ConfigDef { name: "log.roll.jitter.ms", kind: Long, default: None, read_only: false, sensitive: false, doc: "Has no effect: segments roll by size and age only." },
-    ConfigDef { name: "log.roll.ms", kind: Long, default: None, read_only: false, sensitive: false, doc: "Default for the topic setting segment.ms." },
-    ConfigDef { name: "log.scrub.bytes.per.second", kind: Long, default: Some("10485760"), read_only: true, sensitive: false, doc: "How many bytes of sealed segments to read and verify per second; 0 disables it." },
-    ConfigDef { name: "log.segment.bytes", kind: Int, default: Some("1073741824"), read_only: false, sensitive: false, doc: "Default for the topic setting segment.bytes." },
-    ConfigDef { name: "log.segment.delete.delay.ms", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: files are deleted as soon as the deletion is committed and no reader uses them." },
-    ConfigDef { name: "log.unsynced.max.bytes", kind: Long, default: Some("268435456"), read_only: true, sensitive: false, doc: "Let producers wait while more bytes than this are written to segments but not synced." },
-    ConfigDef { name: "max.connection.creation.rate", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "Has no effect: the quota connection_creation_rate limits each address." },
-    ConfigDef { name: "max.connections", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "The largest number of open connections, over all listeners." },
-    ConfigDef { name: "max.connections.per.ip", kind: Int, default: Some("2147483647"), read_only: false, sensitive: false, doc: "The largest number of open connections from one IPv4 address or one IPv6 /64 network." },
-    ConfigDef { name: "max.connections.per.ip.overrides", kind: Text, default: Some(""), read_only: false, sensitive: false, doc: "Limits that replace max.connections.per.ip for single addresses, as in 10.0.0.7:0,10.0.0.8:500." },
-    ConfigDef { name: "max.decompressed.message.bytes", kind: Int, default: Some("268435456"), read_only: false, sensitive: false, doc: "Default for the topic setting max.decompressed.message.bytes." },
-    ConfigDef { name: "max.incremental.fetch.session.cache.slots", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "The largest number of fetch sessions." },
-    ConfigDef { name: "max.request.partition.size.limit", kind: Int, default: Some("2000"), read_only: true, sensitive: false, doc: "Has no effect." },
-    ConfigDef { name: "message.max.bytes", kind: Int, default: Some("1048588"), read_only: false, sensitive: false, doc: "Default for the topic setting max.message.bytes." },
-    ConfigDef { name: "metadata.log.dir", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.log.max.record.bytes.between.snapshots", kind: Long, default: Some("20971520"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.log.max.snapshot.interval.ms", kind: Long, default: Some("3600000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.log.segment.bytes", kind: Int, default: Some("1073741824"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.log.segment.ms", kind: Long, default: Some("604800000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.max.idle.interval.ms", kind: Int, default: Some("500"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.max.retention.bytes", kind: Long, default: Some("104857600"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metadata.max.retention.ms", kind: Long, default: Some("604800000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "metric.reporters", kind: List, default: Some("org.apache.kafka.common.metrics.JmxReporter"), read_only: false, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "metrics.num.samples", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "metrics.recording.level", kind: Text, default: Some("INFO"), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "metrics.sample.window.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "min.insync.replicas", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Default for the topic setting min.insync.replicas." },
-    ConfigDef { name: "node.id", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "The id of this node, unique in the cluster." },
-    ConfigDef { name: "num.io.threads", kind: Int, default: Some("8"), read_only: false, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "num.network.threads", kind: Int, default: Some("3"), read_only: false, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "num.partitions", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Partitions of a topic that is created without a partition count." },
-    ConfigDef { name: "num.recovery.threads.per.data.dir", kind: Int, default: Some("2"), read_only: false, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
-    ConfigDef { name: "num.replica.alter.log.dirs.threads", kind: Int, default: None, read_only: true, sensitive: false, doc: "Has no effect: a broker has one data directory." },
-    ConfigDef { name: "num.replica.fetchers", kind: Int, default: Some("1"), read_only: false, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "offset.metadata.max.bytes", kind: Int, default: Some("4096"), read_only: true, sensitive: false, doc: "The largest metadata of a committed offset, in bytes." },
-    ConfigDef { name: "offsets.commit.timeout.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "Has no effect: an offset commit is answered once it is durable." },
-    ConfigDef { name: "offsets.load.buffer.size", kind: Int, default: Some("5242880"), read_only: true, sensitive: false, doc: "Has no effect: coordinators read their log without a buffer of their own." },
-    ConfigDef { name: "offsets.retention.check.interval.ms", kind: Long, default: Some("600000"), read_only: true, sensitive: false, doc: "How often to check for expired committed offsets, in milliseconds." },
-    ConfigDef { name: "offsets.retention.minutes", kind: Int, default: Some("10080"), read_only: true, sensitive: false, doc: "How long committed offsets are kept after their group stops using them, in minutes." },
-    ConfigDef { name: "offsets.topic.compression.codec", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "Has no effect: group records are not compressed." },
-    ConfigDef { name: "offsets.topic.num.partitions", kind: Int, default: Some("50"), read_only: true, sensitive: false, doc: "Partitions of __consumer_offsets when it is created." },
-    ConfigDef { name: "offsets.topic.replication.factor", kind: Short, default: Some("3"), read_only: true, sensitive: false, doc: "Replicas of __consumer_offsets. With fewer brokers, it gets the missing replicas when brokers join." },
-    ConfigDef { name: "offsets.topic.segment.bytes", kind: Int, default: Some("104857600"), read_only: true, sensitive: false, doc: "The segment.bytes of __consumer_offsets when it is created." },
-    ConfigDef { name: "principal.builder.class", kind: Class, default: Some("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"), read_only: false, sensitive: false, doc: "Must not name a class other than Kafka's if there is an authorizer, or a listener with TLS or logins." },
-    ConfigDef { name: "process.roles", kind: List, default: Some("broker,controller"), read_only: true, sensitive: false, doc: "Must be broker,controller if set: every node has both roles." },
-    ConfigDef { name: "producer.id.expiration.ms", kind: Int, default: Some("86400000"), read_only: false, sensitive: false, doc: "How long an idle idempotent producer is remembered, in milliseconds." },
-    ConfigDef { name: "producer.purgatory.purge.interval.requests", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: waiting requests are removed as soon as they are answered." },
-    ConfigDef { name: "queued.max.request.bytes", kind: Long, default: Some("-1"), read_only: true, sensitive: false, doc: "The largest total size of requests being processed, in bytes; -1 lets the broker choose." },
-    ConfigDef { name: "queued.max.requests", kind: Int, default: Some("500"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: rates are limited continuously, without windows." },
-    ConfigDef { name: "quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: rates are limited continuously, without windows." },
-    ConfigDef { name: "registry.max.bytes", kind: Long, default: Some("67108864"), read_only: false, sensitive: false, doc: "How many bytes of schemas the registry stores. Only a permanent deletion makes room." },
-    ConfigDef { name: "remote.backup.ms", kind: Long, default: Some("-1"), read_only: false, sensitive: false, doc: "How often new records, the cluster's state and the offsets of groups are backed up to remote.bucket. At least 1000; -1 switches backups off." },
-    ConfigDef { name: "remote.bucket", kind: Text, default: None, read_only: false, sensitive: false, doc: "Where tiered records and backups go: s3://NAME/PREFIX, or in a node's own configuration also file:///PATH." },
-    ConfigDef { name: "remote.cache.bytes", kind: Long, default: Some("268435456"), read_only: false, sensitive: false, doc: "Memory for records that were downloaded from the bucket. At least 1 MiB." },
-    ConfigDef { name: "remote.credentials", kind: Text, default: Some("environment"), read_only: true, sensitive: false, doc: "Where the keys of the bucket come from: environment for AWS's usual variables, or instance to ask the metadata service of the host." },
-    ConfigDef { name: "remote.delete.delay.ms", kind: Long, default: Some("86400000"), read_only: false, sensitive: false, doc: "How long objects stay in the bucket after nothing needs them any more, also those of deleted topics. At least 1000." },
-    ConfigDef { name: "remote.endpoint", kind: Text, default: None, read_only: true, sensitive: false, doc: "The URL of an S3 server other than AWS." },
-    ConfigDef { name: "remote.fetch.max.wait.ms", kind: Int, default: Some("500"), read_only: false, sensitive: false, doc: "A fetch waits this long for the bucket, or for its own wait if that is longer. The download goes on after that." },
-    ConfigDef { name: "remote.list.offsets.request.timeout.ms", kind: Long, default: Some("30000"), read_only: false, sensitive: false, doc: "How long a search by time waits for the bucket." },
-    ConfigDef { name: "remote.log.index.file.cache.total.size.bytes", kind: Long, default: Some("1073741824"), read_only: false, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.copier.thread.pool.size", kind: Int, default: Some("10"), read_only: false, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.copy.max.bytes.per.second", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Most bytes that a node uploads to the bucket in a second." },
-    ConfigDef { name: "remote.log.manager.copy.quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.copy.quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.expiration.thread.pool.size", kind: Int, default: Some("10"), read_only: false, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.fetch.max.bytes.per.second", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Most bytes that a node downloads from the bucket in a second." },
-    ConfigDef { name: "remote.log.manager.fetch.quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.fetch.quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.follower.thread.pool.size", kind: Int, default: Some("2"), read_only: false, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.task.interval.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.manager.thread.pool.size", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.metadata.custom.metadata.max.bytes", kind: Int, default: Some("128"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.metadata.manager.class.name", kind: Text, default: Some("org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.metadata.manager.class.path", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.metadata.manager.impl.prefix", kind: Text, default: Some("rlmm.config."), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.metadata.manager.listener.name", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.reader.max.pending.tasks", kind: Int, default: Some("100"), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.reader.threads", kind: Int, default: Some("10"), read_only: false, sensitive: false, doc: "Most downloads for readers that a node runs at a time." },
-    ConfigDef { name: "remote.log.storage.manager.class.name", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.storage.manager.class.path", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.storage.manager.impl.prefix", kind: Text, default: Some("rsm.config."), read_only: true, sensitive: false, doc: "Has no effect: tiered storage needs no plug-ins, metadata topic or thread pools." },
-    ConfigDef { name: "remote.log.storage.system.enable", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: remote.bucket switches tiered storage on." },
-    ConfigDef { name: "remote.region", kind: Text, default: None, read_only: false, sensitive: false, doc: "The region of the bucket. Default: AWS_REGION, or else us-east-1." },
-    ConfigDef { name: "replica.fetch.backoff.ms", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.fetch.max.bytes", kind: Int, default: Some("1048576"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.fetch.min.bytes", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.fetch.response.max.bytes", kind: Int, default: Some("10485760"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.fetch.wait.max.ms", kind: Int, default: Some("500"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.high.watermark.checkpoint.interval.ms", kind: Long, default: Some("5000"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.lag.time.max.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "A follower is out of sync if it lacks records that were committed this long ago, in milliseconds." },
-    ConfigDef { name: "replica.selector.class", kind: Text, default: None, read_only: true, sensitive: false, doc: "With org.apache.kafka.common.replica.RackAwareReplicaSelector, consumers read from a replica in their own rack; otherwise from the leader." },
-    ConfigDef { name: "replica.socket.receive.buffer.bytes", kind: Int, default: Some("65536"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replica.socket.timeout.ms", kind: Int, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: Raft replicates partitions, and its followers do not fetch." },
-    ConfigDef { name: "replication.quota.window.num", kind: Int, default: Some("11"), read_only: true, sensitive: false, doc: "Has no effect: rates are limited continuously, without windows." },
-    ConfigDef { name: "replication.quota.window.size.seconds", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: rates are limited continuously, without windows." },
-    ConfigDef { name: "request.timeout.ms", kind: Int, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "sasl.client.callback.handler.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in." },
-    ConfigDef { name: "sasl.enabled.mechanisms", kind: List, default: Some("GSSAPI"), read_only: false, sensitive: false, doc: "How clients log in at SASL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER. If it is not set, the first three, but PLAIN only with TLS." },
-    ConfigDef { name: "sasl.jaas.config", kind: Password, default: None, read_only: false, sensitive: true, doc: "Users of this broker, who log in with PLAIN: user_NAME=\"PASSWORD\" for Kafka's PlainLoginModule." },
-    ConfigDef { name: "sasl.kerberos.kinit.cmd", kind: Text, default: Some("/usr/bin/kinit"), read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.kerberos.min.time.before.relogin", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.kerberos.principal.to.local.rules", kind: List, default: Some("DEFAULT"), read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.kerberos.service.name", kind: Text, default: None, read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.kerberos.ticket.renew.jitter", kind: Double, default: Some("0.05"), read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.kerberos.ticket.renew.window.factor", kind: Double, default: Some("0.8"), read_only: false, sensitive: false, doc: "Has no effect: Kerberos is not supported." },
-    ConfigDef { name: "sasl.login.callback.handler.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in." },
-    ConfigDef { name: "sasl.login.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in." },
-    ConfigDef { name: "sasl.login.connect.timeout.ms", kind: Int, default: None, read_only: true, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.read.timeout.ms", kind: Int, default: None, read_only: true, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.refresh.buffer.seconds", kind: Short, default: Some("300"), read_only: false, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.refresh.min.period.seconds", kind: Short, default: Some("60"), read_only: false, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.refresh.window.factor", kind: Double, default: Some("0.8"), read_only: false, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.refresh.window.jitter", kind: Double, default: Some("0.05"), read_only: false, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.retry.backoff.max.ms", kind: Long, default: Some("10000"), read_only: true, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.login.retry.backoff.ms", kind: Long, default: Some("100"), read_only: true, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.mechanism.controller.protocol", kind: Text, default: Some("GSSAPI"), read_only: true, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.mechanism.inter.broker.protocol", kind: Text, default: Some("GSSAPI"), read_only: false, sensitive: false, doc: "Has no effect: brokers do not log in to each other." },
-    ConfigDef { name: "sasl.oauthbearer.allow.unverified.audience", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Whether tokens for any service are accepted, if sasl.oauthbearer.expected.audience is not set." },
-    ConfigDef { name: "sasl.oauthbearer.allow.unverified.issuer", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Whether tokens of any issuer with these keys are accepted, if sasl.oauthbearer.expected.issuer is not set." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.algorithm", kind: Text, default: Some("RS256"), read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.aud", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.exp.seconds", kind: Int, default: Some("300"), read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.iss", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.jti.include", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.nbf.seconds", kind: Int, default: Some("60"), read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.claim.sub", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.file", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.private.key.file", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.private.key.passphrase", kind: Password, default: None, read_only: true, sensitive: true, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.assertion.template.file", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.client.credentials.client.id", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.client.credentials.client.secret", kind: Password, default: None, read_only: true, sensitive: true, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.clock.skew.seconds", kind: Int, default: Some("30"), read_only: true, sensitive: false, doc: "How far the clocks of the identity provider and of this broker may differ." },
-    ConfigDef { name: "sasl.oauthbearer.expected.audience", kind: List, default: Some(""), read_only: true, sensitive: false, doc: "Tokens must be for one of these: aud." },
-    ConfigDef { name: "sasl.oauthbearer.expected.issuer", kind: Text, default: None, read_only: true, sensitive: false, doc: "Tokens must be from this identity provider: iss." },
-    ConfigDef { name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", kind: Long, default: Some("3600000"), read_only: true, sensitive: false, doc: "How often to read the keys of the identity provider." },
-    ConfigDef { name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", kind: Long, default: Some("10000"), read_only: true, sensitive: false, doc: "Longest time between two attempts to read the first keys." },
-    ConfigDef { name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", kind: Long, default: Some("100"), read_only: true, sensitive: false, doc: "Time after the first failed attempt to read keys. It doubles with each further one." },
-    ConfigDef { name: "sasl.oauthbearer.jwks.endpoint.url", kind: Text, default: None, read_only: true, sensitive: false, doc: "Where the identity provider publishes its keys (JWKS): https:// or file:///." },
-    ConfigDef { name: "sasl.oauthbearer.jwt.retriever.class", kind: Class, default: Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever"), read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.jwt.validator.class", kind: Class, default: Some("org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator"), read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in with tokens." },
-    ConfigDef { name: "sasl.oauthbearer.scope", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.oauthbearer.scope.claim.name", kind: Text, default: Some("scope"), read_only: true, sensitive: false, doc: "Has no effect: ACLs do not use scopes." },
-    ConfigDef { name: "sasl.oauthbearer.sub.claim.name", kind: Text, default: Some("sub"), read_only: true, sensitive: false, doc: "The claim of a token that names the user." },
-    ConfigDef { name: "sasl.oauthbearer.token.endpoint.url", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: only clients use it." },
-    ConfigDef { name: "sasl.server.callback.handler.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Must not name a class other than Kafka's if clients log in." },
-    ConfigDef { name: "sasl.server.max.receive.size", kind: Int, default: Some("524288"), read_only: true, sensitive: false, doc: "Has no effect: the limit for clients that have not logged in is fixed." },
-    ConfigDef { name: "security.enforce", kind: Boolean, default: Some("true"), read_only: true, sensitive: false, doc: "Whether clients and nodes without TLS, authentication or permission are rejected. If false, they are only reported." },
-    ConfigDef { name: "security.inter.broker.protocol", kind: Text, default: Some("PLAINTEXT"), read_only: true, sensitive: false, doc: "With SSL or SASL_SSL, nodes connect to each other with TLS, unless inter.broker.listener.name is set." },
-    ConfigDef { name: "security.providers", kind: Text, default: None, read_only: true, sensitive: false, doc: "Has no effect: there is no JVM." },
-    ConfigDef { name: "share.coordinator.append.linger.ms", kind: Int, default: Some("-1"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.cached.buffer.max.bytes", kind: Int, default: Some("1048588"), read_only: false, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.load.buffer.size", kind: Int, default: Some("5242880"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.snapshot.update.records.per.snapshot", kind: Int, default: Some("500"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.state.topic.compression.codec", kind: Int, default: Some("0"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.state.topic.min.isr", kind: Short, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.state.topic.num.partitions", kind: Int, default: Some("50"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.state.topic.replication.factor", kind: Short, default: Some("3"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.state.topic.segment.bytes", kind: Int, default: Some("104857600"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.threads", kind: Int, default: Some("1"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.coordinator.write.timeout.ms", kind: Int, default: Some("5000"), read_only: true, sensitive: false, doc: "Has no effect: a group's coordinator stores its queues, in __consumer_offsets." },
-    ConfigDef { name: "share.fetch.purgatory.purge.interval.requests", kind: Int, default: Some("1000"), read_only: true, sensitive: false, doc: "Has no effect: waiting requests are removed as soon as they are answered." },
-    ConfigDef { name: "socket.connection.setup.timeout.max.ms", kind: Long, default: Some("30000"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "socket.connection.setup.timeout.ms", kind: Long, default: Some("10000"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "socket.listen.backlog.size", kind: Int, default: Some("50"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "socket.receive.buffer.bytes", kind: Int, default: Some("102400"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "socket.request.max.bytes", kind: Int, default: Some("104857600"), read_only: true, sensitive: false, doc: "The largest request that is accepted, in bytes." },
-    ConfigDef { name: "socket.send.buffer.bytes", kind: Int, default: Some("102400"), read_only: true, sensitive: false, doc: "Has no effect: the broker sizes threads and socket buffers itself." },
-    ConfigDef { name: "ssl.allow.dn.changes", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: a new certificate may have other names." },
-    ConfigDef { name: "ssl.allow.san.changes", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: a new certificate may have other names." },
-    ConfigDef { name: "ssl.cipher.suites", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Cipher suites that TLS listeners allow; empty allows all that are supported." },
-    ConfigDef { name: "ssl.client.auth", kind: Text, default: Some("none"), read_only: false, sensitive: false, doc: "Whether clients of TLS listeners present a certificate: none, requested or required." },
-    ConfigDef { name: "ssl.enabled.protocols", kind: List, default: Some("TLSv1.2,TLSv1.3"), read_only: false, sensitive: false, doc: "TLS versions that TLS listeners allow: TLSv1.2, TLSv1.3." },
-    ConfigDef { name: "ssl.endpoint.identification.algorithm", kind: Text, default: Some("https"), read_only: false, sensitive: false, doc: "Has no effect: it is a setting of clients." },
-    ConfigDef { name: "ssl.engine.factory.class", kind: Class, default: None, read_only: false, sensitive: false, doc: "Must not be set if a listener speaks TLS." },
-    ConfigDef { name: "ssl.key.password", kind: Password, default: None, read_only: false, sensitive: true, doc: "The password of the private key in ssl.keystore.location or ssl.keystore.key." },
-    ConfigDef { name: "ssl.keymanager.algorithm", kind: Text, default: Some("SunX509"), read_only: false, sensitive: false, doc: "Has no effect: there is no JVM." },
-    ConfigDef { name: "ssl.keystore.certificate.chain", kind: Password, default: None, read_only: false, sensitive: true, doc: "Certificate chain of TLS listeners, as PEM." },
-    ConfigDef { name: "ssl.keystore.key", kind: Password, default: None, read_only: false, sensitive: true, doc: "Private key of TLS listeners, as PEM." },
-    ConfigDef { name: "ssl.keystore.location", kind: Text, default: None, read_only: false, sensitive: false, doc: "PEM file or PKCS#12 key store with key and certificate chain of TLS listeners, or a directory with tls.key and tls.crt." },
-    ConfigDef { name: "ssl.keystore.password", kind: Password, default: None, read_only: false, sensitive: true, doc: "The password of a PKCS#12 key store." },
-    ConfigDef { name: "ssl.keystore.type", kind: Text, default: Some("JKS"), read_only: false, sensitive: false, doc: "Has no effect: the content of a file tells its type. PEM and PKCS#12 are supported." },
-    ConfigDef { name: "ssl.principal.mapping.rules", kind: Text, default: Some("DEFAULT"), read_only: true, sensitive: false, doc: "How the name in a client's certificate becomes the name of a user: RULE:PATTERN/REPLACEMENT/, and L or U for lower or upper case. DEFAULT keeps it." },
-    ConfigDef { name: "ssl.protocol", kind: Text, default: Some("TLSv1.3"), read_only: false, sensitive: false, doc: "Has no effect: ssl.enabled.protocols decides." },
-    ConfigDef { name: "ssl.provider", kind: Text, default: None, read_only: false, sensitive: false, doc: "Has no effect: there is no JVM." },
-    ConfigDef { name: "ssl.secure.random.implementation", kind: Text, default: None, read_only: false, sensitive: false, doc: "Has no effect: there is no JVM." },
-    ConfigDef { name: "ssl.trustmanager.algorithm", kind: Text, default: Some("PKIX"), read_only: false, sensitive: false, doc: "Has no effect: there is no JVM." },
-    ConfigDef { name: "ssl.truststore.certificates", kind: Password, default: None, read_only: false, sensitive: true, doc: "Certificates of the CAs that sign client certificates, as PEM." },
-    ConfigDef { name: "ssl.truststore.location", kind: Text, default: None, read_only: false, sensitive: false, doc: "PEM file or PKCS#12 key store with the CAs that sign client certificates, or a directory with ca.crt." },
-    ConfigDef { name: "ssl.truststore.password", kind: Password, default: None, read_only: false, sensitive: true, doc: "The password of a PKCS#12 trust store." },
-    ConfigDef { name: "ssl.truststore.type", kind: Text, default: Some("JKS"), read_only: false, sensitive: false, doc: "Has no effect: the content of a file tells its type. PEM and PKCS#12 are supported." },
-    ConfigDef { name: "super.users", kind: Text, default: Some(""), read_only: true, sensitive: false, doc: "Clients that may do everything, as in User:admin;User:CN=ops." },
-    ConfigDef { name: "telemetry.max.bytes", kind: Int, default: Some("1048576"), read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", kind: Int, default: Some("10000"), read_only: true, sensitive: false, doc: "Has no effect: a transaction is aborted when its timeout is over." },
-    ConfigDef { name: "transaction.max.timeout.ms", kind: Int, default: Some("900000"), read_only: true, sensitive: false, doc: "The longest timeout that a client may ask for its transactions." },
-    ConfigDef { name: "transaction.partition.verification.enable", kind: Boolean, default: Some("true"), read_only: false, sensitive: false, doc: "Has no effect: a batch is written only if its transaction is open." },
-    ConfigDef { name: "transaction.remove.expired.transaction.cleanup.interval.ms", kind: Int, default: Some("3600000"), read_only: true, sensitive: false, doc: "Has no effect: unused transactional ids are looked for every hour." },
-    ConfigDef { name: "transaction.state.log.load.buffer.size", kind: Int, default: Some("5242880"), read_only: true, sensitive: false, doc: "Has no effect: coordinators load snapshots." },
-    ConfigDef { name: "transaction.state.log.min.isr", kind: Int, default: Some("2"), read_only: true, sensitive: false, doc: "Has no effect: a majority of the replicas decides." },
-    ConfigDef { name: "transaction.state.log.num.partitions", kind: Int, default: Some("50"), read_only: true, sensitive: false, doc: "Number of partitions of __transaction_state when it is created." },
-    ConfigDef { name: "transaction.state.log.replication.factor", kind: Short, default: Some("3"), read_only: true, sensitive: false, doc: "Number of replicas of __transaction_state when it is created." },
-    ConfigDef { name: "transaction.state.log.segment.bytes", kind: Int, default: Some("104857600"), read_only: true, sensitive: false, doc: "Size of the segments of __transaction_state when it is created." },
-    ConfigDef { name: "transaction.two.phase.commit.enable", kind: Boolean, default: Some("false"), read_only: true, sensitive: false, doc: "Has no effect: two-phase commit is not supported yet." },
-    ConfigDef { name: "transactional.id.expiration.ms", kind: Int, default: Some("604800000"), read_only: true, sensitive: false, doc: "How long a transactional id is kept after its last transaction." },
-    ConfigDef { name: "unclean.leader.election.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: only a replica with all committed records can become leader." },
-];
+/// Broker settings, including the defaults of topic settings.
+pub static BROKER: LazyLock<Table> = LazyLock::new(|| {
+    let mut table = Table::of(&[
+        broker::ALL,
+        coordinator::ALL,
+        security::ALL,
+        share_coordinator::ALL,
+        streams::broker::ALL,
+        tiering::ALL,
+        topic_defaults::ALL,
+        no_effect::BROKER,
+    ]);
+    for topic_setting in TOPIC.iter() {
+        for &name in topic_setting.synonyms {
+            table.0.entry(name).or_insert_with(|| topic_setting.as_default(name));
+        }
+    }
+    table
+});
 
 /// Group settings.
-#[rustfmt::skip]
-pub const GROUP: &[ConfigDef] = &[
-    ConfigDef { name: "consumer.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "The shortest time between two target assignments of the group, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "consumer.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: false, sensitive: false, doc: "How often members of the group must send a heartbeat, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "consumer.session.timeout.ms", kind: Int, default: Some("45000"), read_only: false, sensitive: false, doc: "How long a member of the group may go without a heartbeat, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "errors.deadletterqueue.copy.record.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether a dead letter has the key, value and headers of its record." },
-    ConfigDef { name: "errors.deadletterqueue.on.failure", kind: Text, default: Some("retry"), read_only: false, sensitive: false, doc: "What happens to a dead letter that cannot be written: retry tries until it is written, drop counts and drops it after five tries." },
-    ConfigDef { name: "errors.deadletterqueue.topic.name", kind: Text, default: Some(""), read_only: false, sensitive: false, doc: "The topic for records that the group rejects, or that run out of attempts or time; empty to drop and count them." },
-    ConfigDef { name: "share.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "The shortest time between two assignments of the group, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "share.auto.offset.reset", kind: Text, default: Some("latest"), read_only: false, sensitive: false, doc: "Where the group begins in a topic that is new to it: earliest, latest, or by_duration: with a duration such as PT1H. A group that a worker over HTTP has created begins at earliest unless this is set." },
-    ConfigDef { name: "share.delivery.count.limit", kind: Int, default: Some("5"), read_only: false, sensitive: false, doc: "How often a record is delivered to the group before it counts as rejected, within the broker's limits." },
-    ConfigDef { name: "share.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: false, sensitive: false, doc: "How often members of the group must send a heartbeat, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "share.isolation.level", kind: Text, default: Some("read_uncommitted"), read_only: false, sensitive: false, doc: "With read_committed, the group gets no records of open or aborted transactions." },
-    ConfigDef { name: "share.partition.max.record.locks", kind: Int, default: Some("2000"), read_only: false, sensitive: false, doc: "The most records of one partition that the group has taken and not finished, within the broker's limits." },
-    ConfigDef { name: "share.record.lock.duration.ms", kind: Int, default: Some("30000"), read_only: false, sensitive: false, doc: "How long a record stays locked for a worker of the group, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "share.record.max.age.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "The age in milliseconds at which an unfinished record counts as rejected; 0 for no limit." },
-    ConfigDef { name: "share.renew.acknowledge.enable", kind: Boolean, default: Some("true"), read_only: false, sensitive: false, doc: "Whether members of the group may renew their locks." },
-    ConfigDef { name: "share.retry.backoff.ms", kind: Long, default: Some("0"), read_only: false, sensitive: false, doc: "How long a record waits after its first failed attempt, in milliseconds. The time doubles with each further one." },
-    ConfigDef { name: "share.session.timeout.ms", kind: Int, default: Some("45000"), read_only: false, sensitive: false, doc: "How long a member of the group may go without a heartbeat, in milliseconds, within the broker's limits." },
-    ConfigDef { name: "streams.assignment.interval.ms", kind: Int, default: Some("1000"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.assignor.name", kind: Text, default: Some("sticky"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.heartbeat.interval.ms", kind: Int, default: Some("5000"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.initial.rebalance.delay.ms", kind: Int, default: Some("3000"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.num.standby.replicas", kind: Int, default: Some("0"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.rack.aware.assignment.tags", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-    ConfigDef { name: "streams.session.timeout.ms", kind: Int, default: Some("45000"), read_only: false, sensitive: false, doc: "Has no effect: streams groups are not supported yet." },
-];
+pub static GROUP: LazyLock<Table> = LazyLock::new(|| Table::of(&[group::ALL, streams::group::ALL]));
 
 /// Settings of client metrics subscriptions.
-#[rustfmt::skip]
-pub const CLIENT_METRICS: &[ConfigDef] = &[
-    ConfigDef { name: "interval.ms", kind: Int, default: Some("300000"), read_only: false, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "match", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-    ConfigDef { name: "metrics", kind: List, default: Some(""), read_only: false, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
-];
+pub static CLIENT_METRICS: LazyLock<Table> = LazyLock::new(|| Table::of(&[no_effect::CLIENT_METRICS]));
+
+/// The definitions of the settings of one kind of resource.
+pub struct Table(BTreeMap<&'static str, ConfigDef>);
+
+impl Table {
+    /// Finds a setting by its name.
+    pub fn find(&self, name: &str) -> Option<&ConfigDef> {
+        self.0.get(name)
+    }
+
+    /// Returns all settings, sorted by name.
+    pub fn iter(&self) -> impl Iterator<Item = &ConfigDef> + Clone {
+        self.0.values()
+    }
+
+    /// Whether two texts mean the same for the setting of this name.
+    pub fn is_same(&self, name: &str, left: &str, right: &str) -> bool {
+        match self.find(name) {
+            Some(definition) => definition.canonical(left) == definition.canonical(right),
+            None => left == right,
+        }
+    }
+
+    fn of(lists: &[&[&ConfigDef]]) -> Self {
+        let mut table = BTreeMap::new();
+        for &&definition in lists.iter().copied().flatten() {
+            let earlier = table.insert(definition.name, definition);
+            assert!(earlier.is_none(), "{} is declared twice", definition.name);
+        }
+        Self(table)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::ConfigType;
+
+    fn all() -> impl Iterator<Item = &'static ConfigDef> {
+        [&TOPIC, &BROKER, &GROUP, &CLIENT_METRICS].into_iter().flat_map(|table| table.iter())
+    }
+
+    #[test]
+    fn values_are_checked_for_type_and_range() {
+        for (name, good, bad) in [
+            ("retention.ms", "-1", "-2"),
+            ("retention.ms", "1000", "soon"),
+            ("segment.bytes", "1048576", "1048575"),
+            ("segment.bytes", "2147483647", "2147483648"),
+            ("cleanup.policy", "compact,delete", "shrink"),
+            ("cleanup.policy", "", "compact,"),
+            ("compression.type", "zstd", "brotli"),
+            ("min.insync.replicas", "1", "0"),
+            ("min.cleanable.dirty.ratio", "0.5", "1.5"),
+            ("min.cleanable.dirty.ratio", "1", "NaN"),
+            ("unclean.leader.election.enable", "false", "maybe"),
+            ("flush.mode", "os", "never"),
+            ("compression.gzip.level", "-1", "0"),
+            ("compression.lz4.level", "17", "18"),
+            ("compression.zstd.level", "-131072", "23"),
+        ] {
+            let definition = TOPIC.find(name).expect("a topic setting");
+            assert_eq!(definition.check(good).as_deref(), Ok(good), "{name}");
+            let error = definition.check(bad).expect_err(bad);
+            assert!(error.starts_with(&format!("Invalid value {bad} for configuration {name}: ")), "{error}");
+        }
+    }
+
+    /// `log.message.timestamp.before.max.ms=-1` was accepted, and every topic then refused ordinary records.
+    #[test]
+    fn the_default_of_a_topic_setting_has_its_range() {
+        for (name, good, bad) in [
+            ("log.message.timestamp.before.max.ms", "0", "-1"),
+            ("log.message.timestamp.after.max.ms", "0", "-1"),
+            ("log.cleaner.delete.retention.ms", "0", "-1"),
+            ("log.cleaner.min.compaction.lag.ms", "0", "-1"),
+            ("log.cleaner.max.compaction.lag.ms", "1", "0"),
+            ("log.cleaner.min.cleanable.ratio", " 0.5 ", "50"),
+        ] {
+            let definition = BROKER.find(name).expect("a broker setting");
+            assert!(definition.check(good).is_ok(), "{name}={good}");
+            assert!(definition.check(bad).is_err(), "{name}={bad}");
+        }
+    }
+
+    /// `disable` was accepted, and allowed every migration.
+    #[test]
+    fn an_unknown_migration_policy_is_refused() {
+        let definition = BROKER.find("group.consumer.migration.policy").expect("a setting");
+        assert_eq!(definition.check(" DISABLED").as_deref(), Ok("disabled"));
+        assert!(definition.check("disable").is_err());
+    }
+
+    #[test]
+    fn every_default_is_valid_and_canonical() {
+        for definition in all() {
+            if let Some(default) = definition.default {
+                assert_eq!(definition.check(default).as_deref(), Ok(default), "{}", definition.name);
+            }
+        }
+    }
+
+    #[test]
+    fn every_setting_is_described_in_plain_text() {
+        for definition in all() {
+            let text = definition.documentation();
+            assert!(text.ends_with('.') && text.len() > 10, "{}: {text:?}", definition.name);
+            assert!(!text.contains(".md") && !text.contains('`'), "{}: {text:?}", definition.name);
+        }
+    }
+
+    #[test]
+    fn only_numbers_have_ranges() {
+        for definition in all().filter(|definition| definition.range.lowest.is_some()) {
+            let numbers = [ConfigType::Short, ConfigType::Int, ConfigType::Long, ConfigType::Double];
+            assert!(numbers.contains(&definition.kind), "{}", definition.name);
+        }
+    }
+}

@@ -1,11 +1,19 @@
 //! The settings of tiered storage and backups, parsed.
 
-use super::describe::{BrokerSettings, broker_value};
+use super::declared::tiering::*;
+use super::declared::topic::{RETENTION_BYTES, RETENTION_MS};
+use super::declared::topic_tiering::*;
+use super::describe::{BrokerSettings, ResourceSettings};
+use super::{ConfigType, Value};
 
-/// The topic setting that switches tiering on.
-pub const ENABLE: &str = "remote.storage.enable";
-/// The setting that names the bucket.
-pub const BUCKET: &str = "remote.bucket";
+/// The value of `remote.credentials`: where the keys of the bucket come from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum BucketCredentials {
+    /// AWS's usual variables.
+    Environment,
+    /// The metadata service of the host.
+    Instance,
+}
 
 /// The settings of a topic. -1 means no limit, and values that Kafka derives from others are filled in.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,30 +52,28 @@ pub struct RemoteConfig {
 }
 
 impl TieringConfig {
-    /// Parses checked values.
-    pub(super) fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let number = |name: &str| value(name).trim().parse::<i64>().unwrap_or(-1);
-        let local_retention_ms = match number("local.retention.ms") {
-            -2 => number("retention.ms"),
+    pub(super) fn of(topic: &ResourceSettings<'_>) -> Self {
+        let local_retention_ms = match LOCAL_RETENTION_MS.get(topic) {
+            -2 => RETENTION_MS.get(topic),
             own => own,
         };
-        let local_retention_bytes = match number("local.retention.bytes") {
-            -2 => number("retention.bytes"),
+        let local_retention_bytes = match LOCAL_RETENTION_BYTES.get(topic) {
+            -2 => RETENTION_BYTES.get(topic),
             own => own,
         };
-        let copy_lag_ms = match number("remote.copy.lag.ms") {
+        let copy_lag_ms = match REMOTE_COPY_LAG_MS.get(topic) {
             -1 => local_retention_ms,
             own => own,
         };
-        let copy_lag_bytes = match number("remote.copy.lag.bytes") {
+        let copy_lag_bytes = match REMOTE_COPY_LAG_BYTES.get(topic) {
             -1 => local_retention_bytes,
             own => own,
         };
 
         Self {
-            is_enabled: is_true(&value(ENABLE)),
-            is_copy_disabled: is_true(&value("remote.log.copy.disable")),
-            deletes_on_disable: is_true(&value("remote.log.delete.on.disable")),
+            is_enabled: REMOTE_STORAGE_ENABLE.get(topic),
+            is_copy_disabled: REMOTE_LOG_COPY_DISABLE.get(topic),
+            deletes_on_disable: REMOTE_LOG_DELETE_ON_DISABLE.get(topic),
             local_retention_ms,
             local_retention_bytes,
             copy_lag_ms,
@@ -89,16 +95,13 @@ impl TieringConfig {
 impl RemoteConfig {
     /// Returns the settings in force.
     pub fn of(broker: &BrokerSettings<'_>) -> Self {
-        let number = |name: &str| broker_value(name, broker).trim().parse::<u64>().ok();
-        let size = |name: &str| number(name).and_then(|size| usize::try_from(size).ok()).unwrap_or(1);
         Self {
-            backup_ms: number("remote.backup.ms"),
-            // In doubt, nothing is deleted.
-            delete_delay_ms: number("remote.delete.delay.ms").unwrap_or(u64::MAX),
-            cache_bytes: size("remote.cache.bytes"),
-            downloads: size("remote.log.reader.threads").max(1),
-            fetch_wait_ms: number("remote.fetch.max.wait.ms").unwrap_or(0),
-            lookup_timeout_ms: number("remote.list.offsets.request.timeout.ms").unwrap_or(0),
+            backup_ms: u64::try_from(REMOTE_BACKUP_MS.get(broker)).ok(),
+            delete_delay_ms: REMOTE_DELETE_DELAY_MS.limit(broker),
+            cache_bytes: REMOTE_CACHE_BYTES.size_limit(broker),
+            downloads: REMOTE_LOG_READER_THREADS.size_limit(broker).max(1),
+            fetch_wait_ms: REMOTE_FETCH_MAX_WAIT_MS.unsigned(broker),
+            lookup_timeout_ms: REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS.unsigned(broker),
         }
     }
 
@@ -108,7 +111,16 @@ impl RemoteConfig {
     }
 }
 
-/// Whether a checked value is `true`.
-pub(crate) fn is_true(value: &str) -> bool {
-    value.trim().eq_ignore_ascii_case("true")
+impl Value for BucketCredentials {
+    const KIND: ConfigType = ConfigType::Text;
+    const WORDS: &'static [&'static str] = &["environment", "instance"];
+
+    fn parse(text: &str) -> Result<Self, String> {
+        match text {
+            "" | "environment" => Ok(Self::Environment),
+            "instance" => Ok(Self::Instance),
+            _ => Err("Value must be environment or instance; keys go into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                .to_owned()),
+        }
+    }
 }

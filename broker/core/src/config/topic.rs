@@ -1,24 +1,49 @@
 //! The settings of a topic, parsed.
 
-use std::collections::BTreeSet;
+use std::fmt;
 
 use highwater_protocol::records::compression::Compression;
 
-use super::schema::SchemaRules;
+use super::declared::broker::PRODUCER_ID_EXPIRATION_MS;
+use super::declared::topic::*;
+use super::describe::{BrokerSettings, ResourceSettings};
+use super::schema::{self, SchemaRules};
 use super::tiering::TieringConfig;
-use super::{Settings, find, table};
+use super::{ConfigType, Settings, Value, list_items, not_one_of};
 
-/// Default of `message.timestamp.after.max.ms`.
-const DEFAULT_TIMESTAMP_AFTER_MAX_MS: i64 = 3_600_000;
+crate::choice! {
+    /// When an entry counts as durable.
+    #[derive(Default)]
+    pub enum FlushMode {
+        /// Once it is on stable storage.
+        #[default]
+        Fsync = "fsync",
+        /// Once it is in the page cache.
+        Os = "os",
+    }
+}
 
-/// When an entry counts as durable.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum FlushMode {
-    /// Once it is on stable storage.
-    #[default]
-    Fsync,
-    /// Once it is in the page cache.
-    Os,
+crate::choice! {
+    /// Whose clock the timestamps of records come from.
+    pub enum TimestampType {
+        /// The producer's.
+        CreateTime = "CreateTime",
+        /// The leader's.
+        LogAppendTime = "LogAppendTime",
+    }
+}
+
+/// The value of `compression.type`: the codec that batches are stored in, or `None` to keep the producer's.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TopicCompression(pub Option<Compression>);
+
+/// The value of `cleanup.policy`. With neither way to clean up, a topic keeps all records.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct CleanupPolicy {
+    /// Whether compaction keeps only the newest record of each key.
+    pub compact: bool,
+    /// Whether retention deletes old segments.
+    pub delete: bool,
 }
 
 /// The settings of a topic that have an effect.
@@ -53,7 +78,7 @@ pub struct TopicConfig {
     /// `message.timestamp.after.max.ms`
     pub timestamp_after_max_ms: i64,
     /// `cleanup.policy`
-    pub cleanup_policy: BTreeSet<String>,
+    pub cleanup_policy: CleanupPolicy,
     /// `min.cleanable.dirty.ratio`
     pub min_dirty_ratio: f64,
     /// `min.compaction.lag.ms`
@@ -102,10 +127,7 @@ pub struct MirrorConfig {
 
 impl Default for TopicConfig {
     fn default() -> Self {
-        Self::from_values(
-            &|name| find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default().to_owned(),
-            86_400_000,
-        )
+        Self::of(&Settings::new(), BrokerSettings::at_start(&Settings::new()))
     }
 }
 
@@ -119,37 +141,35 @@ impl TopicConfig {
         Some(format!("the record batch has {bytes} bytes, but the topic's max.message.bytes is {limit}"))
     }
 
-    /// Parses checked values.
-    pub fn from_values(value: &dyn Fn(&str) -> String, producer_expiration_ms: u64) -> Self {
-        let number = |name: &str| value(name).trim().parse::<i64>().unwrap_or(-1);
-        let size = |name: &str| usize::try_from(number(name)).unwrap_or(usize::MAX);
-        let flag = |name: &str| value(name).trim().eq_ignore_ascii_case("true");
+    /// Returns the settings in force on a broker for a topic that has set `own`.
+    pub fn of(own: &Settings, broker: BrokerSettings<'_>) -> Self {
+        let topic = &ResourceSettings::of_topic(own, broker);
         Self {
-            flush_mode: if value("flush.mode") == "os" { FlushMode::Os } else { FlushMode::Fsync },
-            retention_ms: number("retention.ms"),
-            retention_bytes: number("retention.bytes"),
-            segment_bytes: u64::try_from(number("segment.bytes")).unwrap_or(u64::MAX),
-            segment_ms: number("segment.ms"),
-            max_message_bytes: size("max.message.bytes"),
-            max_decompressed_bytes: size("max.decompressed.message.bytes"),
-            min_insync_replicas: size("min.insync.replicas"),
-            compression: Compression::from_name(&value("compression.type")),
-            gzip_level: i32::try_from(number("compression.gzip.level")).unwrap_or(-1),
-            zstd_level: i32::try_from(number("compression.zstd.level")).unwrap_or(3),
-            log_append_time: value("message.timestamp.type") == "LogAppendTime",
-            timestamp_before_max_ms: number("message.timestamp.before.max.ms"),
-            timestamp_after_max_ms: number("message.timestamp.after.max.ms"),
-            cleanup_policy: value("cleanup.policy").split(',').map(|word| word.trim().to_owned()).collect(),
-            min_dirty_ratio: value("min.cleanable.dirty.ratio").trim().parse().unwrap_or(0.5),
-            min_compaction_lag_ms: number("min.compaction.lag.ms"),
-            max_compaction_lag_ms: number("max.compaction.lag.ms"),
-            delete_retention_ms: number("delete.retention.ms"),
-            keeps_last_record: flag("compaction.keep.last.record"),
-            delays_delivery: flag("delivery.delay.enable"),
-            takes_dead_letters: flag("errors.deadletterqueue.group.enable"),
-            schemas: SchemaRules::from_values(value),
-            tiering: TieringConfig::from_values(value),
-            producer_expiration_ms,
+            flush_mode: FLUSH_MODE.get(topic),
+            retention_ms: RETENTION_MS.get(topic),
+            retention_bytes: RETENTION_BYTES.get(topic),
+            segment_bytes: SEGMENT_BYTES.limit(topic),
+            segment_ms: SEGMENT_MS.get(topic),
+            max_message_bytes: MAX_MESSAGE_BYTES.size_limit(topic),
+            max_decompressed_bytes: MAX_DECOMPRESSED_MESSAGE_BYTES.size_limit(topic),
+            min_insync_replicas: MIN_INSYNC_REPLICAS.size_limit(topic),
+            compression: COMPRESSION_TYPE.get(topic).0,
+            gzip_level: COMPRESSION_GZIP_LEVEL.get(topic),
+            zstd_level: COMPRESSION_ZSTD_LEVEL.get(topic),
+            log_append_time: MESSAGE_TIMESTAMP_TYPE.get(topic) == TimestampType::LogAppendTime,
+            timestamp_before_max_ms: MESSAGE_TIMESTAMP_BEFORE_MAX_MS.get(topic),
+            timestamp_after_max_ms: MESSAGE_TIMESTAMP_AFTER_MAX_MS.get(topic),
+            cleanup_policy: CLEANUP_POLICY.get(topic),
+            min_dirty_ratio: MIN_CLEANABLE_DIRTY_RATIO.get(topic),
+            min_compaction_lag_ms: MIN_COMPACTION_LAG_MS.get(topic),
+            max_compaction_lag_ms: MAX_COMPACTION_LAG_MS.get(topic),
+            delete_retention_ms: DELETE_RETENTION_MS.get(topic),
+            keeps_last_record: COMPACTION_KEEP_LAST_RECORD.get(topic),
+            delays_delivery: DELIVERY_DELAY_ENABLE.get(topic),
+            takes_dead_letters: LETTER_GROUP_ENABLE.get(topic),
+            schemas: SchemaRules::of(own),
+            tiering: TieringConfig::of(topic),
+            producer_expiration_ms: PRODUCER_ID_EXPIRATION_MS.unsigned(&broker),
             mirror: None,
             has_time_marks: false,
             disk_limits: Vec::new(),
@@ -158,18 +178,19 @@ impl TopicConfig {
 
     /// Whether retention deletes old segments. For a compacted topic, `cleanup.policy` must also contain `delete`.
     pub fn deletes(&self) -> bool {
-        self.cleanup_policy.contains("delete")
+        self.cleanup_policy.delete
     }
 
     /// Whether the topic is compacted. One that is tiered or has delayed delivery never is, even with that default.
     pub fn compacts(&self) -> bool {
-        self.cleanup_policy.contains("compact") && !self.delays_delivery && !self.tiering.is_enabled
+        self.cleanup_policy.compact && !self.delays_delivery && !self.tiering.is_enabled
     }
 
     /// Whether timestamps are limited more strictly than by default. The default only rejects clocks that are an hour
     /// ahead.
     pub fn limits_timestamps(&self) -> bool {
-        self.timestamp_before_max_ms < i64::MAX || self.timestamp_after_max_ms != DEFAULT_TIMESTAMP_AFTER_MAX_MS
+        self.timestamp_before_max_ms < i64::MAX
+            || self.timestamp_after_max_ms != MESSAGE_TIMESTAMP_AFTER_MAX_MS.default()
     }
 
     /// Returns the compression level for a codec.
@@ -182,57 +203,63 @@ impl TopicConfig {
     }
 }
 
-/// Returns the broker settings that a topic setting defaults to, with their units in milliseconds. The first one that is
-/// set wins.
-pub(crate) fn synonyms(topic: &str) -> &'static [(&'static str, i64)] {
-    match topic {
-        "cleanup.policy" => &[("log.cleanup.policy", 1)],
-        "compression.gzip.level" => &[("compression.gzip.level", 1)],
-        "compression.lz4.level" => &[("compression.lz4.level", 1)],
-        "compression.type" => &[("compression.type", 1)],
-        "compression.zstd.level" => &[("compression.zstd.level", 1)],
-        "delete.retention.ms" => &[("log.cleaner.delete.retention.ms", 1)],
-        "file.delete.delay.ms" => &[("log.segment.delete.delay.ms", 1)],
-        "flush.messages" => &[("log.flush.interval.messages", 1)],
-        "flush.mode" => &[("log.flush.mode", 1)],
-        "flush.ms" => &[("log.flush.interval.ms", 1), ("log.flush.scheduler.interval.ms", 1)],
-        "index.interval.bytes" => &[("log.index.interval.bytes", 1)],
-        "local.retention.bytes" => &[("log.local.retention.bytes", 1)],
-        "local.retention.ms" => &[("log.local.retention.ms", 1)],
-        "max.compaction.lag.ms" => &[("log.cleaner.max.compaction.lag.ms", 1)],
-        "max.decompressed.message.bytes" => &[("max.decompressed.message.bytes", 1)],
-        "max.message.bytes" => &[("message.max.bytes", 1)],
-        "message.timestamp.after.max.ms" => &[("log.message.timestamp.after.max.ms", 1)],
-        "message.timestamp.before.max.ms" => &[("log.message.timestamp.before.max.ms", 1)],
-        "message.timestamp.type" => &[("log.message.timestamp.type", 1)],
-        "min.cleanable.dirty.ratio" => &[("log.cleaner.min.cleanable.ratio", 1)],
-        "min.compaction.lag.ms" => &[("log.cleaner.min.compaction.lag.ms", 1)],
-        "min.insync.replicas" => &[("min.insync.replicas", 1)],
-        "preallocate" => &[("log.preallocate", 1)],
-        "remote.copy.lag.bytes" => &[("log.remote.copy.lag.bytes", 1)],
-        "remote.copy.lag.ms" => &[("log.remote.copy.lag.ms", 1)],
-        "retention.bytes" => &[("log.retention.bytes", 1)],
-        "retention.ms" => {
-            &[("log.retention.ms", 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)]
+/// Checks the settings of a topic that depend on each other.
+pub(crate) fn check_together(settings: &Settings) -> Result<(), String> {
+    let least = MIN_COMPACTION_LAG_MS.get(settings);
+    let most = MAX_COMPACTION_LAG_MS.get(settings);
+    if least > most {
+        return Err(format!(
+            "conflict topic config setting {MIN_COMPACTION_LAG_MS} ({least}) > {MAX_COMPACTION_LAG_MS} ({most})"
+        ));
+    }
+    schema::check_other_names(settings)
+}
+
+impl Value for TopicCompression {
+    const KIND: ConfigType = ConfigType::Text;
+    const WORDS: &'static [&'static str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
+
+    fn parse(text: &str) -> Result<Self, String> {
+        if !Self::WORDS.contains(&text) {
+            return Err(not_one_of(Self::WORDS));
         }
-        "segment.bytes" => &[("log.segment.bytes", 1)],
-        "segment.index.bytes" => &[("log.index.size.max.bytes", 1)],
-        "segment.jitter.ms" => &[("log.roll.jitter.ms", 1), ("log.roll.jitter.hours", 3_600_000)],
-        "segment.ms" => &[("log.roll.ms", 1), ("log.roll.hours", 3_600_000)],
-        "unclean.leader.election.enable" => &[("unclean.leader.election.enable", 1)],
-        _ => &[],
+        Ok(Self(Compression::from_name(text)))
     }
 }
 
-/// Converts a broker setting to the unit of the topic setting.
-pub(crate) fn in_topic_unit(value: &str, unit: i64) -> String {
-    match value.trim().parse::<i64>() {
-        Ok(number) if unit != 1 && number >= 0 => number.saturating_mul(unit).to_string(),
-        _ => value.to_owned(),
+impl Value for CleanupPolicy {
+    const KIND: ConfigType = ConfigType::List;
+    const WORDS: &'static [&'static str] = &["compact", "delete"];
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let mut policy = Self { compact: false, delete: false };
+        if text.is_empty() {
+            return Ok(policy);
+        }
+        for word in text.split(',') {
+            match word.trim() {
+                "compact" => policy.compact = true,
+                "delete" => policy.delete = true,
+                _ => return Err(not_one_of(Self::WORDS)),
+            }
+        }
+        Ok(policy)
+    }
+
+    /// The words keep their order, so that a tool reads back what it has set.
+    fn canonical(text: &str) -> Result<String, String> {
+        Self::parse(text)?;
+        Ok(Vec::from_iter(list_items(text)).join(","))
     }
 }
 
-/// Finds the first synonym of a topic setting that is set in a source.
-pub(crate) fn find_synonym(topic: &str, source: &Settings) -> Option<(&'static str, String)> {
-    synonyms(topic).iter().find_map(|(name, unit)| Some((*name, in_topic_unit(source.get(*name)?, *unit))))
+impl fmt::Display for CleanupPolicy {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.write_str(match (self.compact, self.delete) {
+            (true, true) => "compact,delete",
+            (true, false) => "compact",
+            (false, true) => "delete",
+            (false, false) => "",
+        })
+    }
 }

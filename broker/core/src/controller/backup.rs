@@ -14,8 +14,10 @@ use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::registry::Registry;
 use super::security::acls;
 use super::topics::is_internal;
-use crate::config::tiering::{ENABLE, is_true};
-use crate::config::{Settings, find, table};
+use crate::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
+use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
+use crate::config::topic::CleanupPolicy;
+use crate::config::{ConfigDef, Settings, table};
 
 /// The state of a cluster.
 #[derive(Clone, PartialEq, Message)]
@@ -256,7 +258,7 @@ impl SavedState {
                     self.omitted_settings.push(format!("{name} of node {resource}"));
                 }
                 // Nodes accept unknown settings, such as the password of a plug-in of Kafka.
-                ResourceType::Broker if find(table::BROKER, name).is_none_or(|def| def.sensitive) => {
+                ResourceType::Broker if table::BROKER.find(name).is_none_or(ConfigDef::is_sensitive) => {
                     self.omitted_settings.push(name.clone());
                 }
                 _ => self.changes.push(Change::set(kind, resource, name, Some(value.clone()))),
@@ -302,13 +304,14 @@ impl SavedTopic {
         uuid_of(&self.id)
     }
 
-    fn retention(&self) -> [Option<&String>; 3] {
-        ["retention.ms", "retention.bytes", "cleanup.policy"].map(|name| self.settings.get(name))
+    fn retention(&self) -> (Option<i64>, Option<i64>, Option<CleanupPolicy>) {
+        let own = &self.settings;
+        (RETENTION_MS.if_set(own), RETENTION_BYTES.if_set(own), CLEANUP_POLICY.if_set(own))
     }
 
     /// Whether it has `remote.storage.enable=true`.
     pub fn is_tiered(&self) -> bool {
-        self.settings.get(ENABLE).is_some_and(|value| is_true(value))
+        REMOTE_STORAGE_ENABLE.get(&self.settings)
     }
 }
 

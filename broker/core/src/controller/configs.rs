@@ -16,15 +16,17 @@ use super::change::Change;
 use super::deletion::check_protection;
 use super::image::{Image, NO_NODE, ResourceType};
 use super::room::Room;
-use super::subscriptions::{LETTER_OWNER, LETTER_TOPIC};
+use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
 use super::{Reply, error_fields, prefix_limits, registry, tiering};
-use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
-use crate::config::describe::{BrokerSettings, broker_value};
+use crate::config::declared::group::LETTER_TOPIC;
+use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
+use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};
+use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
+use crate::config::describe::{BrokerSettings, ResourceSettings};
 use crate::config::schema::SchemaRules;
-use crate::config::share::parse_duration_ms;
-use crate::config::tiering::ENABLE;
-use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, table};
+use crate::config::topic::{CleanupPolicy, check_together};
+use crate::config::{ConfigDef, ConfigType, Settings, live};
 use crate::rejection::Rejection;
 
 /// Length limit of a value.
@@ -35,12 +37,6 @@ const MAX_CONFIGURED_GROUPS: usize = 100_000;
 const MAX_SUBSCRIPTIONS: usize = 1000;
 /// Most settings of a broker, which accepts unknown names.
 const MAX_SETTINGS: usize = 1000;
-
-/// An admin client keeps the connection to its bootstrap server while it opens the next one.
-const LEAST_CONNECTIONS: i64 = 2;
-
-const DELAY: &str = "delivery.delay.enable";
-const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -237,29 +233,23 @@ fn config_changes(
     let kind = check_update(update, is_repeated)?;
 
     let now = image.settings(kind, update.resource);
+    let broker = image.broker_settings(NO_NODE, fixed);
     let mut after = match unnamed {
         Unnamed::Kept => now.clone(),
         Unnamed::Removed => Settings::new(),
     };
     for edit in &update.operations {
-        let value = new_value(kind, now, edit)?;
-        if kind == ResourceType::Group
-            && let Some(value) = &value
-        {
-            check_group_value(edit.name, value, &image.broker_settings(NO_NODE, fixed))
-                .map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
-        }
-        match value {
+        match new_value(kind, now, edit, &broker)? {
             Some(value) => after.insert(edit.name.to_owned(), value),
             None => after.remove(edit.name),
         };
     }
 
-    if kind == ResourceType::Group && now.contains_key(LETTER_TOPIC) && !after.contains_key(LETTER_TOPIC) {
+    if kind == ResourceType::Group && LETTER_TOPIC.is_set(now) && !LETTER_TOPIC.is_set(&after) {
         after.remove(LETTER_OWNER);
     }
     if kind == ResourceType::Topic {
-        check_topic(&after).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
+        check_together(&after).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
         check_protection(image, &after)?;
         check_delay(image, &after, fixed)?;
         check_validation(image, &after)?;
@@ -268,7 +258,7 @@ fn config_changes(
     }
     if kind == ResourceType::Broker {
         tiering::check_nodes(image, update.resource, now, &after, fixed)?;
-        if now.get(LOG_CLEANUP_POLICY) != after.get(LOG_CLEANUP_POLICY) {
+        if default_policy(now) != default_policy(&after) {
             check_default_policy(image, &after)?;
         }
     }
@@ -319,8 +309,13 @@ fn check_update(update: &ResourceUpdate<'_>, is_repeated: bool) -> Result<Resour
     Ok(kind)
 }
 
-/// Returns the value after SET, DELETE, APPEND or SUBTRACT. DELETE also accepts unknown settings.
-fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> Result<Option<String>, Rejection> {
+/// Returns the canonical value after SET, DELETE, APPEND or SUBTRACT. DELETE also accepts unknown settings.
+fn new_value(
+    kind: ResourceType,
+    now: &Settings,
+    edit: &ConfigOperation<'_>,
+    broker: &BrokerSettings<'_>,
+) -> Result<Option<String>, Rejection> {
     if edit.operation == DELETE {
         return Ok(None);
     }
@@ -337,7 +332,7 @@ fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> 
         APPEND | SUBTRACT => {
             let default = def.and_then(|def| def.default);
             let list = now.get(edit.name).map(String::as_str).or(default).unwrap_or_default();
-            if edit.operation == APPEND { append(list, value) } else { subtract(list, value) }
+            if edit.operation == APPEND { live::append(list, value) } else { live::subtract(list, value) }
         }
         other => return Err(Rejection::new(ErrorCode::InvalidRequest, format!("Unknown operation type {other}"))),
     };
@@ -347,107 +342,34 @@ fn new_value(kind: ResourceType, now: &Settings, edit: &ConfigOperation<'_>) -> 
             format!("The configuration value of {} exceeds the maximum value size of {VALUE_BYTES} bytes.", edit.name);
         return Err(Rejection::new(ErrorCode::InvalidConfig, message));
     }
-    if let Some(def) = def {
-        check_value(kind, def, &result)?;
-        check_threads(def, now, &result)?;
+    match def {
+        Some(def) => checked_value(kind, def, now, &result, broker).map(Some),
+        None => Ok(Some(result)),
     }
-    Ok(Some(result))
 }
 
-/// Adds the words that a list lacks to its end.
-fn append(list: &str, added: &str) -> String {
-    // Appending an empty list means appending one empty word, which no list accepts.
-    let added = if added.is_empty() { vec![""] } else { words(added) };
-
-    let mut list = words(list);
-    for word in added {
-        if !list.contains(&word) {
-            list.push(word);
-        }
-    }
-    list.join(",")
-}
-
-fn subtract(list: &str, removed: &str) -> String {
-    let mut list = words(list);
-    for word in words(removed) {
-        list.retain(|known| *known != word);
-    }
-    list.join(",")
-}
-
-/// Splits a list at its commas, and drops empty words.
-fn words(list: &str) -> Vec<&str> {
-    list.split(',').map(str::trim).filter(|word| !word.is_empty()).collect()
-}
-
-/// Like Kafka, allows a thread count to be at most halved or doubled at a time.
-fn check_threads(def: &ConfigDef, now: &Settings, value: &str) -> Result<(), Rejection> {
-    const THREADS: [&str; 6] = [
-        "background.threads",
-        "log.cleaner.threads",
-        "num.io.threads",
-        "num.network.threads",
-        "num.recovery.threads.per.data.dir",
-        "num.replica.fetchers",
-    ];
-    if !THREADS.contains(&def.name) {
-        return Ok(());
-    }
-    let Some(current) = now.get(def.name).map(String::as_str).or(def.default) else { return Ok(()) };
-    let Ok(current) = current.trim().parse::<i64>() else { return Ok(()) };
-    let Ok(threads) = value.trim().parse::<i64>() else { return Ok(()) };
-
-    let low = current / 2;
-    let high = current * 2;
-    if threads >= 1 && (low..=high).contains(&threads) {
-        return Ok(());
-    }
-    let message = format!("{} is {current}, and can only change to a value between {low} and {high}", def.name);
-    Err(Rejection::new(ErrorCode::InvalidRequest, message))
-}
-
-/// Checks a value. Like Kafka, returns INVALID_REQUEST for brokers, and INVALID_CONFIG for all other resources.
-fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), Rejection> {
+/// Checks a value, and returns its canonical spelling. Like Kafka, rejects that of a broker with INVALID_REQUEST, and
+/// that of another resource with INVALID_CONFIG.
+fn checked_value(
+    kind: ResourceType,
+    def: &ConfigDef,
+    now: &Settings,
+    value: &str,
+    broker: &BrokerSettings<'_>,
+) -> Result<String, Rejection> {
     let code = if kind == ResourceType::Broker { ErrorCode::InvalidRequest } else { ErrorCode::InvalidConfig };
-    check(def, value).map_err(|reason| Rejection::new(code, reason))?;
-    match (kind, def.name) {
-        (ResourceType::Broker, name @ ("max.connections" | "max.connections.per.ip"))
-            if value.trim().parse().is_ok_and(|limit: i64| limit < LEAST_CONNECTIONS) =>
-        {
-            let why = "no client could connect to change it again";
-            Err(Rejection::new(
-                code,
-                format!("{name} must be at least {LEAST_CONNECTIONS} while brokers run: with {value}, {why}"),
-            ))
+    let reject = |reason: String| Rejection::new(code, reason);
+    let value = def.check(value).map_err(reject)?;
+    match kind {
+        ResourceType::Topic => {}
+        ResourceType::Broker => live::check_broker_value(def, now, &value).map_err(reject)?,
+        ResourceType::Group if def.name == LETTER_TOPIC.name() => {
+            check_dead_letter_topic(&value, broker).map_err(reject)?;
         }
-        (ResourceType::Broker, ADDRESS_LIMITS) if locks_out_own_host(value) => {
-            let why = "so that a client on the broker's host can change it again";
-            Err(Rejection::new(
-                code,
-                format!("{ADDRESS_LIMITS} must allow {LEAST_CONNECTIONS} connections from a loopback address, {why}"),
-            ))
-        }
-        (ResourceType::ClientMetrics, "interval.ms")
-            if !value.trim().parse::<i64>().is_ok_and(|ms| (100..=3_600_000).contains(&ms)) =>
-        {
-            let message =
-                format!("Invalid value {value} for interval.ms, interval must be between 100 and 3600000 (1 hour)");
-            Err(Rejection::new(ErrorCode::InvalidRequest, message))
-        }
-        (ResourceType::ClientMetrics, "match") => match words(value).into_iter().find(|word| !is_pattern(word)) {
-            Some(word) => {
-                Err(Rejection::new(ErrorCode::InvalidConfig, format!("Illegal client matching pattern: {word}")))
-            }
-            None => Ok(()),
-        },
-        _ => Ok(()),
+        ResourceType::Group => live::check_group_value(def, &value, broker).map_err(reject)?,
+        ResourceType::ClientMetrics => live::check_client_metrics_value(def, &value)?,
     }
-}
-
-/// Whether a list of limits for addresses leaves a loopback address too few connections.
-fn locks_out_own_host(limits: &str) -> bool {
-    address_limits(limits).flatten().any(|(address, limit)| address.is_loopback() && limit < LEAST_CONNECTIONS as usize)
+    Ok(value)
 }
 
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
@@ -456,20 +378,17 @@ fn locks_out_own_host(limits: &str) -> bool {
 /// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a topic
 /// with delayed delivery, whatever its policy.
 pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
-    if !delays(topic) {
+    if !DELIVERY_DELAY_ENABLE.get(topic) {
         return Ok(());
     }
 
     for node_id in image.brokers.keys() {
-        let policy = match topic.get("cleanup.policy") {
-            Some(own) => Some(own.as_str()),
-            None => image.broker_settings(*node_id, fixed).get(LOG_CLEANUP_POLICY),
-        };
-        if policy.is_some_and(compacts) {
+        let in_force = ResourceSettings::of_topic(topic, image.broker_settings(*node_id, fixed));
+        if CLEANUP_POLICY.get(&in_force).compact {
             let why = "compaction could remove a record before it is due";
             return Err(Rejection::new(
                 ErrorCode::InvalidConfig,
-                format!("{DELAY}=true needs cleanup.policy=delete, because {why}"),
+                format!("{DELIVERY_DELAY_ENABLE}=true needs cleanup.policy=delete, because {why}"),
             ));
         }
     }
@@ -487,19 +406,19 @@ pub(super) fn check_validation(image: &Image, topic: &Settings) -> Result<(), Re
 /// Rejects a default that would compact a topic that is tiered or has delayed delivery. As with [`check_delay`], the
 /// real guard is `TopicConfig::compacts`.
 fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejection> {
-    if !broker.get(LOG_CLEANUP_POLICY).is_some_and(|policy| compacts(policy)) {
+    if !default_policy(broker).compact {
         return Ok(());
     }
 
     for name in image.configured_resources(ResourceType::Topic) {
         let topic = image.settings(ResourceType::Topic, name);
-        if topic.contains_key("cleanup.policy") {
+        if CLEANUP_POLICY.is_set(topic) {
             continue;
         }
-        let setting = if delays(topic) {
-            DELAY
+        let setting = if DELIVERY_DELAY_ENABLE.get(topic) {
+            DELIVERY_DELAY_ENABLE
         } else if image.is_tiered(name) {
-            ENABLE
+            REMOTE_STORAGE_ENABLE
         } else {
             continue;
         };
@@ -510,53 +429,9 @@ fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejectio
     Ok(())
 }
 
-fn delays(topic: &Settings) -> bool {
-    topic.get(DELAY).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
-}
-
-fn compacts(policy: &str) -> bool {
-    policy.split(',').any(|word| word.trim() == "compact")
-}
-
-/// Checks a group's value against the broker's settings: `group.consumer.min.session.timeout.ms` and
-/// `group.consumer.max.session.timeout.ms` limit `consumer.session.timeout.ms`.
-fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
-    match name {
-        "share.auto.offset.reset" => return check_offset_reset(value),
-        "share.record.max.age.ms" if value.trim().parse().is_ok_and(|ms: u64| (1..1000).contains(&ms)) => {
-            return Err(format!(
-                "Invalid value {value} for configuration {name}: Value must be 0, or at least 1000 ms"
-            ));
-        }
-        LETTER_TOPIC => return check_dead_letter_topic(value.trim(), broker),
-        _ => {}
-    }
-    let Some((family, rest)) = name.split_once('.') else { return Ok(()) };
-
-    // The name of a limit has no `num.`: `group.streams.max.standby.replicas` limits `streams.num.standby.replicas`.
-    let rest = rest.strip_prefix("num.").unwrap_or(rest);
-    let low = broker_value(&format!("group.{family}.min.{rest}"), broker).trim().parse().unwrap_or(i64::MIN);
-    let high = broker_value(&format!("group.{family}.max.{rest}"), broker).trim().parse().unwrap_or(i64::MAX);
-
-    match value.trim().parse::<i64>() {
-        Ok(number) if number < low || number > high => {
-            let bounds =
-                if low == i64::MIN { format!("at most {high}") } else { format!("in the range {low} to {high}") };
-            Err(format!("{name} must be {bounds}"))
-        }
-        _ => Ok(()),
-    }
-}
-
-fn check_offset_reset(value: &str) -> Result<(), String> {
-    match value.trim().strip_prefix("by_duration:") {
-        None if matches!(value.trim(), "earliest" | "latest") => Ok(()),
-        None => Err(format!("{value} is not one of earliest, latest and by_duration:<duration>")),
-        Some(duration) if parse_duration_ms(duration).is_some() => Ok(()),
-        Some(_) => {
-            Err(format!("{value} has no duration of ISO 8601: write it like by_duration:PT1H30M or by_duration:P2D"))
-        }
-    }
+/// Returns the policy that topics without their own get from these settings of a broker.
+fn default_policy(broker: &Settings) -> CleanupPolicy {
+    CLEANUP_POLICY.get(&ResourceSettings::of_topic(&Settings::new(), BrokerSettings::at_start(broker)))
 }
 
 /// Checks the name of a group's topic for dead letters. An empty one turns them off.
@@ -568,46 +443,13 @@ fn check_dead_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<()
     if name.starts_with("__") {
         return Err(format!("{name} cannot take dead letters: names that begin with __ are for internal topics"));
     }
-    let setting = "errors.deadletterqueue.topic.name.prefix";
-    let prefix = broker_value(setting, broker);
-    if !name.starts_with(prefix.trim()) {
+    let prefix = LETTER_TOPIC_PREFIX.get(broker);
+    if !name.starts_with(&prefix) {
         return Err(format!(
-            "{name} cannot take dead letters: its name must begin with \"{}\" ({setting})",
-            prefix.trim()
+            "{name} cannot take dead letters: its name must begin with \"{prefix}\" ({LETTER_TOPIC_PREFIX})"
         ));
     }
     Ok(())
-}
-
-/// Whether it is a client attribute with a pattern.
-fn is_pattern(word: &str) -> bool {
-    const CLIENT_ATTRIBUTES: [&str; 6] = [
-        "client_instance_id",
-        "client_id",
-        "client_software_name",
-        "client_software_version",
-        "client_source_address",
-        "client_source_port",
-    ];
-    word.split_once('=').is_some_and(|(name, pattern)| {
-        CLIENT_ATTRIBUTES.contains(&name.trim()) && has_balanced_brackets(pattern.trim())
-    })
-}
-
-/// Whether a pattern is not empty and its brackets are balanced. Patterns have no effect here.
-fn has_balanced_brackets(pattern: &str) -> bool {
-    !pattern.is_empty()
-        && pattern.matches('[').count() == pattern.matches(']').count()
-        && pattern.matches('(').count() == pattern.matches(')').count()
-        && !pattern.ends_with('\\')
-}
-
-/// Whether a setting opens ports, reads files or names addresses. Only a node's own configuration may do that.
-fn belongs_to_node(name: &str) -> bool {
-    const PREFIXES: [&str; 8] =
-        ["ssl.", "sasl.", "listener.name.", "audit.", "tls.", "http.", "security.admin", "config.providers"];
-    const NAMES: [&str; 3] = ["listeners", "listener.security.protocol.map", "principal.builder.class"];
-    PREFIXES.iter().any(|prefix| name.starts_with(prefix)) || NAMES.contains(&name)
 }
 
 fn check_resource_name(kind: ResourceType, name: &str) -> Result<(), String> {
@@ -639,20 +481,18 @@ fn check_existence(image: &Image, kind: ResourceType, name: &str) -> Result<(), 
 
 /// Finds the definition of a setting. Like Kafka, brokers accept unknown settings, which may belong to plug-ins.
 fn definition(kind: ResourceType, name: &str) -> Result<Option<&'static ConfigDef>, Rejection> {
-    let (table, code, what) = match kind {
-        ResourceType::Topic => (table::TOPIC, ErrorCode::InvalidConfig, "Unknown topic config name"),
-        ResourceType::Broker => (table::BROKER, ErrorCode::InvalidConfig, "Unknown broker config name"),
+    let (code, what) = match kind {
+        ResourceType::Topic => (ErrorCode::InvalidConfig, "Unknown topic config name"),
+        ResourceType::Broker => (ErrorCode::InvalidConfig, "Unknown broker config name"),
         ResourceType::Group if name == LETTER_OWNER => return Ok(None),
-        ResourceType::Group => (table::GROUP, ErrorCode::InvalidConfig, "Unknown group config name"),
-        ResourceType::ClientMetrics => {
-            (table::CLIENT_METRICS, ErrorCode::InvalidRequest, "Unknown client metrics configuration")
-        }
+        ResourceType::Group => (ErrorCode::InvalidConfig, "Unknown group config name"),
+        ResourceType::ClientMetrics => (ErrorCode::InvalidRequest, "Unknown client metrics configuration"),
     };
-    match find(table, name) {
+    match kind.table().find(name) {
         Some(def) if def.read_only => {
             Err(Rejection::new(ErrorCode::InvalidRequest, format!("Cannot update these configs dynamically: {name}")))
         }
-        _ if kind == ResourceType::Broker && belongs_to_node(name) => Err(Rejection::new(
+        _ if kind == ResourceType::Broker && live::belongs_to_node(name) => Err(Rejection::new(
             ErrorCode::InvalidRequest,
             format!("{name} cannot be changed while brokers run: set it in the configuration of each node"),
         )),

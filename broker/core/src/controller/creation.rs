@@ -15,8 +15,15 @@ use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{check_absent, check_free_name, check_name, duplicates};
 use super::{Reply, error_fields, prefix_limits, tiering};
-use crate::config::describe::{BrokerSettings, Source, broker_value, topic_values};
-use crate::config::{Settings, check, check_topic, find, table};
+use crate::config::declared::broker::{
+    DEFAULT_REPLICATION_FACTOR, NUM_PARTITIONS, OFFSETS_TOPIC_NUM_PARTITIONS, OFFSETS_TOPIC_REPLICATION_FACTOR,
+    OFFSETS_TOPIC_SEGMENT_BYTES, TRANSACTION_STATE_LOG_NUM_PARTITIONS, TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
+    TRANSACTION_STATE_LOG_SEGMENT_BYTES,
+};
+use crate::config::declared::topic::{CLEANUP_POLICY, COMPRESSION_TYPE, SEGMENT_BYTES};
+use crate::config::describe::{ResourceSettings, Source};
+use crate::config::topic::check_together;
+use crate::config::{Setting, Settings, table};
 use crate::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::rejection::Rejection;
 
@@ -130,26 +137,33 @@ fn create_all(
     (changes, Reply::CreateTopics(CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() }))
 }
 
+impl Image {
+    /// Returns the replication factor that a new topic gets if neither the request nor the settings name one.
+    pub fn default_replicas(&self) -> usize {
+        DEFAULT_REPLICAS.min(self.staying_brokers().count()).max(1)
+    }
+}
+
 /// A topic whose partition leaders are coordinators, and the settings that apply when it is created.
 pub(super) struct CoordinatorTopic {
     name: &'static str,
-    partitions: &'static str,
-    replication_factor: &'static str,
-    segment_bytes: &'static str,
+    partitions: Setting<i32>,
+    replication_factor: Setting<i16>,
+    segment_bytes: Setting<i32>,
 }
 
 pub(super) const OFFSETS: CoordinatorTopic = CoordinatorTopic {
     name: OFFSETS_TOPIC,
-    partitions: "offsets.topic.num.partitions",
-    replication_factor: "offsets.topic.replication.factor",
-    segment_bytes: "offsets.topic.segment.bytes",
+    partitions: OFFSETS_TOPIC_NUM_PARTITIONS,
+    replication_factor: OFFSETS_TOPIC_REPLICATION_FACTOR,
+    segment_bytes: OFFSETS_TOPIC_SEGMENT_BYTES,
 };
 
 pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     name: TRANSACTIONS_TOPIC,
-    partitions: "transaction.state.log.num.partitions",
-    replication_factor: "transaction.state.log.replication.factor",
-    segment_bytes: "transaction.state.log.segment.bytes",
+    partitions: TRANSACTION_STATE_LOG_NUM_PARTITIONS,
+    replication_factor: TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
+    segment_bytes: TRANSACTION_STATE_LOG_SEGMENT_BYTES,
 };
 
 /// Creates a topic for coordinators. Missing replicas are added when brokers join.
@@ -160,17 +174,16 @@ pub(super) fn create_coordinator_topic(
     fixed: &Settings,
     placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
-    let broker = BrokerSettings { broker: &Settings::new(), default_broker: &Settings::new(), fixed };
-    let target_replicas = broker_value(topic.replication_factor, &broker).parse().unwrap_or(DEFAULT_REPLICAS);
+    let target_replicas = topic.replication_factor.unsigned(fixed) as usize;
     let settings = [
-        ("cleanup.policy", "compact".to_owned()),
-        ("compression.type", "producer".to_owned()),
-        ("segment.bytes", broker_value(topic.segment_bytes, &broker)),
+        (CLEANUP_POLICY.name(), "compact".to_owned()),
+        (COMPRESSION_TYPE.name(), "producer".to_owned()),
+        (SEGMENT_BYTES.name(), topic.segment_bytes.get(fixed).to_string()),
     ];
     let configs = settings.map(|(name, value)| CreatableTopicConfig { name: name.to_owned(), value: Some(value) });
     let topic = CreatableTopic {
         name: topic.name.to_owned(),
-        num_partitions: broker_value(topic.partitions, &broker).parse().unwrap_or(-1),
+        num_partitions: topic.partitions.get(fixed),
         replication_factor: i16::try_from(target_replicas.min(image.alive_brokers())).unwrap_or(i16::MAX),
         configs: configs.into(),
         ..CreatableTopic::default()
@@ -197,9 +210,9 @@ fn new_topic(
     for config in &topic.configs {
         let value = checked_setting(&config.name, config.value.as_deref())
             .map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
-        settings.insert(config.name.clone(), value.to_owned());
+        settings.insert(config.name.clone(), value);
     }
-    check_topic(&settings).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
+    check_together(&settings).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
     check_protection(image, &settings)?;
     check_delay(image, &settings, fixed)?;
     check_validation(image, &settings)?;
@@ -235,19 +248,17 @@ fn new_topic(
     Ok(TopicChange { name: topic.name.clone(), partitions, target_replicas, ..TopicChange::default() })
 }
 
-fn checked_setting<'a>(name: &str, value: Option<&'a str>) -> Result<&'a str, String> {
+/// Checks a setting of a new topic, and returns the canonical spelling of its value.
+fn checked_setting(name: &str, value: Option<&str>) -> Result<String, String> {
     let value = value.ok_or_else(|| format!("Null value not supported for topic configs: {name}"))?;
-    let def = find(table::TOPIC, name).ok_or_else(|| format!("Unknown topic config name: {name}"))?;
-    check(def, value)?;
-    Ok(value)
+    let def = table::TOPIC.find(name).ok_or_else(|| format!("Unknown topic config name: {name}"))?;
+    def.check(value)
 }
 
 /// Returns the replication factor of the request, or of the broker's settings.
 fn requested_replicas(topic: &CreatableTopic, fixed: &Settings) -> Option<usize> {
     match topic.replication_factor {
-        -1 => fixed
-            .get("default.replication.factor")
-            .and_then(|replication_factor| replication_factor.trim().parse().ok()),
+        -1 => DEFAULT_REPLICATION_FACTOR.if_set(fixed).map(|count| count.unsigned_abs() as usize),
         replication_factor => Some(usize::try_from(replication_factor).unwrap_or(0)),
     }
 }
@@ -260,16 +271,14 @@ fn partition_and_replica_counts(
     fixed: &Settings,
     placement: &Placement<'_>,
 ) -> Result<(usize, usize), Rejection> {
-    let broker = BrokerSettings { broker: &Settings::new(), default_broker: &Settings::new(), fixed };
-    let replication_factor =
-        requested_replicas(topic, fixed).unwrap_or(DEFAULT_REPLICAS.min(image.staying_brokers().count()).max(1));
+    let replication_factor = requested_replicas(topic, fixed).unwrap_or_else(|| image.default_replicas());
     if replication_factor == 0 {
         let message = "Replication factor must be larger than 0, or -1 to use the default value.".to_owned();
         return Err(Rejection::new(ErrorCode::InvalidReplicationFactor, message));
     }
 
     let requested = match topic.num_partitions {
-        -1 => broker_value("num.partitions", &broker).parse().unwrap_or(1),
+        -1 => NUM_PARTITIONS.get(fixed),
         count => count,
     };
     let count = usize::try_from(requested).unwrap_or(0);
@@ -330,8 +339,8 @@ fn topic_result(
         topic.configs.iter().filter_map(|config| Some((config.name.clone(), config.value.clone()?))).collect();
 
     let mut configs = Vec::new();
-    for def in table::TOPIC {
-        let in_force = topic_values(def, &own, &broker).into_iter().next();
+    for def in table::TOPIC.iter() {
+        let in_force = ResourceSettings::of_topic(&own, broker).describe(def).into_iter().next();
         configs.push(CreatableTopicConfigs {
             name: def.name.to_owned(),
             config_source: in_force.as_ref().map_or(Source::Default, |setting| setting.source).number(),

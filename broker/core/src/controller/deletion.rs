@@ -14,9 +14,8 @@ use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
 use super::{Reply, error_fields};
 use crate::config::Settings;
+use crate::config::declared::topic::DELETE_PROTECTION;
 use crate::rejection::Rejection;
-
-const PROTECTION: &str = "delete.protection";
 
 /// Deletes topics. A topic that appears repeated, by name or by id, is not deleted and gets one result, because it is not
 /// clear which one was meant.
@@ -114,12 +113,12 @@ fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a 
             format!("topic {} is internal and cannot be deleted", topic.name),
         ));
     }
-    if is_protected(image.settings(ResourceType::Topic, &topic.name)) {
+    if DELETE_PROTECTION.get(image.settings(ResourceType::Topic, &topic.name)) {
         let name = &topic.name;
-        let lift = format!("highwater topic alter {name} --unset {PROTECTION}");
+        let lift = format!("highwater topic alter {name} --unset {DELETE_PROTECTION}");
         return Err(Rejection::new(
             ErrorCode::PolicyViolation,
-            format!("topic {name} has {PROTECTION}=true; to delete it, first run `{lift}`"),
+            format!("topic {name} has {DELETE_PROTECTION}=true; to delete it, first run `{lift}`"),
         ));
     }
     Ok(topic)
@@ -128,13 +127,12 @@ fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a 
 /// Checks that a topic gets protection only if no broker would ignore it. `false` is always allowed, because clients copy
 /// all settings from one topic to another.
 pub(super) fn check_protection(image: &Image, settings: &Settings) -> Result<(), Rejection> {
-    if image.has_operations() || !is_protected(settings) {
+    if image.has_operations() || !DELETE_PROTECTION.get(settings) {
         return Ok(());
     }
     let what = "upgrade all brokers, then run `highwater cluster upgrade finish`";
-    Err(Rejection::new(ErrorCode::UnsupportedVersion, format!("{PROTECTION}=true needs highwater.version 4: {what}")))
-}
-
-fn is_protected(settings: &Settings) -> bool {
-    settings.get(PROTECTION).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    Err(Rejection::new(
+        ErrorCode::UnsupportedVersion,
+        format!("{DELETE_PROTECTION}=true needs highwater.version 4: {what}"),
+    ))
 }

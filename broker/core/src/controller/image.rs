@@ -26,7 +26,8 @@ use super::topic_summary::TopicSummary;
 use super::topics::is_internal;
 use super::tracked_map::TrackedMap;
 use crate::config::Settings;
-use crate::config::describe::{BrokerSettings, broker_value, topic_value};
+use crate::config::describe::BrokerSettings;
+use crate::config::table::{self, Table};
 use crate::config::topic::TopicConfig;
 
 /// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
@@ -222,6 +223,16 @@ pub struct Image {
 }
 
 impl ResourceType {
+    /// Returns the settings that a resource of this type can have.
+    pub fn table(self) -> &'static Table {
+        match self {
+            Self::Topic => &table::TOPIC,
+            Self::Broker => &table::BROKER,
+            Self::Group => &table::GROUP,
+            Self::ClientMetrics => &table::CLIENT_METRICS,
+        }
+    }
+
     /// Returns its number in Kafka's protocol.
     pub fn number(self) -> i8 {
         match self {
@@ -456,9 +467,7 @@ impl Image {
 
     /// Same, for a topic with these settings of its own.
     pub fn config_with(&self, own: &Settings, node_id: i32, fixed: &Settings) -> TopicConfig {
-        let broker = self.broker_settings(node_id, fixed);
-        let expiration = broker_value("producer.id.expiration.ms", &broker).parse().unwrap_or(86_400_000);
-        TopicConfig::from_values(&|name| topic_value(name, own, &broker), expiration)
+        TopicConfig::of(own, self.broker_settings(node_id, fixed))
     }
 
     pub(super) fn fold(&mut self, change: Change) {

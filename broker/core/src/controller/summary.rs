@@ -8,7 +8,7 @@ use super::image::{Image, ResourceType, uuid_of};
 use super::security::acls;
 use super::subscriptions::Subscription;
 use super::{AvoidedNodes, Request, mirrors, restore, subscriptions};
-use crate::config::{find, table};
+use crate::config::table;
 
 /// One change in words, without secrets.
 pub struct Summary {
@@ -91,8 +91,8 @@ fn of_setting(ConfigChange { resource_type, resource, name, value }: ConfigChang
 
 /// Whether a setting exists, and is no secret.
 pub fn is_public(name: &str) -> bool {
-    let tables = [table::TOPIC, table::BROKER, table::GROUP, table::CLIENT_METRICS];
-    tables.iter().filter_map(|table| find(table, name)).any(|def| !def.sensitive)
+    let tables = [&table::TOPIC, &table::BROKER, &table::GROUP, &table::CLIENT_METRICS];
+    tables.iter().filter_map(|table| table.find(name)).any(|def| !def.is_sensitive())
 }
 
 fn of_acl(verb: &str, acl: &Acl) -> Summary {

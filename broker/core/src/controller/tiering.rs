@@ -4,15 +4,16 @@ use highwater_protocol::error_code::ErrorCode;
 
 use super::image::{Image, NO_NODE, ResourceType};
 use crate::config::Settings;
-use crate::config::tiering::{BUCKET, ENABLE, TieringConfig, is_true};
+use crate::config::declared::tiering::{REMOTE_BACKUP_MS, REMOTE_BUCKET, REMOTE_REGION};
+use crate::config::declared::topic::CLEANUP_POLICY;
+use crate::config::declared::topic_tiering::{REMOTE_LOG_DELETE_ON_DISABLE, REMOTE_STORAGE_ENABLE};
+use crate::config::tiering::TieringConfig;
 use crate::rejection::Rejection;
-
-const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
 
 impl Image {
     /// Whether a topic has `remote.storage.enable=true`.
     pub fn is_tiered(&self, topic: &str) -> bool {
-        has(self.settings(ResourceType::Topic, topic), ENABLE)
+        REMOTE_STORAGE_ENABLE.get(self.settings(ResourceType::Topic, topic))
     }
 
     /// Returns the names of all such topics.
@@ -38,27 +39,32 @@ pub(super) fn check_level(image: &Image) -> Result<(), Rejection> {
 /// Checks the settings that a topic gets in place of those that it has `now`.
 pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(ErrorCode::InvalidConfig, message));
-    if !has(after, ENABLE) {
-        if has(now, ENABLE) && !has(after, DELETE_ON_DISABLE) {
+    let was_tiered = REMOTE_STORAGE_ENABLE.get(now);
+    if !REMOTE_STORAGE_ENABLE.get(after) {
+        if was_tiered && !REMOTE_LOG_DELETE_ON_DISABLE.get(after) {
             return invalid(format!(
-                "switching {ENABLE} off deletes the records that only the bucket has. To keep them and stop uploads, set \
-                 remote.log.copy.disable=true instead. To delete them, also set {DELETE_ON_DISABLE}=true"
+                "switching {REMOTE_STORAGE_ENABLE} off deletes the records that only the bucket has. To keep them and \
+                 stop uploads, set remote.log.copy.disable=true instead. To delete them, also set \
+                 {REMOTE_LOG_DELETE_ON_DISABLE}=true"
             ));
         }
         return Ok(());
     }
 
-    if !has(now, ENABLE) {
+    if !was_tiered {
         check_level(image)?;
-        if image.broker_settings(NO_NODE, fixed).get(BUCKET).is_none_or(|url| url.trim().is_empty()) {
-            return invalid(format!("{ENABLE}=true needs a bucket: set {BUCKET} to s3://NAME/PREFIX or file:///PATH"));
+        if REMOTE_BUCKET.get(&image.broker_settings(NO_NODE, fixed)).is_none() {
+            return invalid(format!(
+                "{REMOTE_STORAGE_ENABLE}=true needs a bucket: set {REMOTE_BUCKET} to s3://NAME/PREFIX or file:///PATH"
+            ));
         }
     }
     let config = image.config_with(after, NO_NODE, fixed);
     // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
-    if config.cleanup_policy.contains("compact") && (!has(now, ENABLE) || after.contains_key("cleanup.policy")) {
+    if config.cleanup_policy.compact && (!was_tiered || CLEANUP_POLICY.is_set(after)) {
         return invalid(format!(
-            "a compacted topic cannot be tiered: {ENABLE}=true needs cleanup.policy=delete. Backups cover compacted topics, too"
+            "a compacted topic cannot be tiered: {REMOTE_STORAGE_ENABLE}=true needs cleanup.policy=delete. Backups \
+             cover compacted topics, too"
         ));
     }
     let limits = [
@@ -95,7 +101,7 @@ pub(super) fn check_nodes(
     fixed: &Settings,
 ) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(ErrorCode::InvalidRequest, message));
-    for name in [BUCKET, "remote.region", "remote.backup.ms"] {
+    for name in [REMOTE_BUCKET.name(), REMOTE_REGION.name(), REMOTE_BACKUP_MS.name()] {
         if after.get(name).is_some_and(|value| now.get(name) != Some(value)) {
             if !resource.is_empty() {
                 return invalid(format!("{name} is a setting of the whole cluster, not of node {resource}"));
@@ -103,26 +109,26 @@ pub(super) fn check_nodes(
             check_level(image)?;
         }
     }
-    if now.get(BUCKET) == after.get(BUCKET) {
+    if REMOTE_BUCKET.if_set(now) == REMOTE_BUCKET.if_set(after) {
         return Ok(());
     }
 
-    if let Some(url) = after.get(BUCKET)
-        && !url.trim().to_ascii_lowercase().starts_with("s3")
+    if let Some(url) = REMOTE_BUCKET.if_set(after)
+        && !url.unwrap_or_default().to_ascii_lowercase().starts_with("s3")
     {
         return invalid(format!(
-            "{BUCKET} must be s3://NAME/PREFIX here; a folder can only be set in the configuration of each node"
+            "{REMOTE_BUCKET} must be s3://NAME/PREFIX here; a folder can only be set in the configuration of each node"
         ));
     }
 
     // Whether another bucket has the records is for the node that takes the request to find out.
-    if after.get(BUCKET).or(fixed.get(BUCKET)).is_some_and(|url| !url.trim().is_empty()) {
+    if REMOTE_BUCKET.is_set(after) || REMOTE_BUCKET.get(fixed).is_some() {
         return Ok(());
     }
     match image.tiered_topics().next() {
-        Some(topic) => {
-            invalid(format!("{BUCKET} cannot be unset, because topic {topic} has records there ({ENABLE}=true)"))
-        }
+        Some(topic) => invalid(format!(
+            "{REMOTE_BUCKET} cannot be unset, because topic {topic} has records there ({REMOTE_STORAGE_ENABLE}=true)"
+        )),
         None => Ok(()),
     }
 }
@@ -137,8 +143,4 @@ pub(super) fn check_may_start_empty(image: &Image, topic: &str) -> Result<(), Re
          finish`, `highwater partition recover` brings them back"
     );
     Err(Rejection::new(ErrorCode::PolicyViolation, message))
-}
-
-fn has(settings: &Settings, flag: &str) -> bool {
-    settings.get(flag).is_some_and(|value| is_true(value))
 }

@@ -2,9 +2,13 @@
 
 use super::{Origin, QueueId};
 use crate::cluster::Cluster;
-use crate::config::share::parse_duration_ms;
+use crate::config::declared::group::{
+    LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_DELIVERY_COUNT_LIMIT,
+    SHARE_ISOLATION_LEVEL, SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
+};
+use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset};
 use crate::controller::image::ResourceType;
-use crate::controller::subscriptions::{DeliverySettings, Exhausted, LETTER_TOPIC, Owner, Subscription};
+use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
 
 /// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
 const TOOLS_BACKOFF_MS: u64 = 2_000;
@@ -106,34 +110,27 @@ impl QueueSettings {
 
     fn of_group(cluster: &Cluster, group: &str, origin: Origin) -> Self {
         let own = cluster.image.settings(ResourceType::Group, group);
-        let text = |name: &str| own.get(name).map(|value| value.trim().to_ascii_lowercase());
-        let flag = |name: &str| text(name).map(|value| value == "true");
-        let number = |name: &str| text(name).and_then(|value| value.parse::<u64>().ok());
         let limited = cluster.group_config.share.for_group(own);
 
         // Somebody who asks over HTTP expects a queue: everything that was sent, and nothing that was taken back.
         let is_http = origin.is_own_tool();
         let is_patient = origin == Origin::Tools;
-        let has_limit = own.contains_key("share.delivery.count.limit");
-        let start = match text("share.auto.offset.reset").as_deref() {
+        let has_limit = SHARE_DELIVERY_COUNT_LIMIT.is_set(own);
+        let start = match SHARE_AUTO_OFFSET_RESET.if_set(own) {
             None if is_http => Start::Earliest,
-            Some("earliest") => Start::Earliest,
-            Some(value) => {
-                value.strip_prefix("by_duration:").and_then(parse_duration_ms).map_or(Start::Latest, Start::Age)
-            }
-            None => Start::Latest,
+            Some(OffsetReset::Earliest) => Start::Earliest,
+            Some(OffsetReset::Age(age_ms)) => Start::Age(age_ms),
+            Some(OffsetReset::Latest) | None => Start::Latest,
         };
 
-        let dead_letter_topic = own.get(LETTER_TOPIC).map(|name| name.trim());
         let mut dead_letters = None;
-        if let Some(topic) = dead_letter_topic
-            && !topic.is_empty()
+        if let Some(topic) = LETTER_TOPIC.get(own)
             && cluster.image.share_version() >= 2
         {
             dead_letters = Some(DeadLetterSettings {
-                topic: topic.to_owned(),
-                copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
-                drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
+                topic,
+                copies: LETTER_COPY_RECORD.get(own),
+                drops_on_failure: LETTER_ON_FAILURE.get(own) == LetterFailure::Drop,
                 owner: Owner::of_group(own),
                 needs_consent: true,
             });
@@ -141,13 +138,19 @@ impl QueueSettings {
 
         Self {
             start,
-            reads_committed: text("share.isolation.level").map_or(is_http, |level| level == "read_committed"),
+            reads_committed: SHARE_ISOLATION_LEVEL
+                .if_set(own)
+                .map_or(is_http, |level| level == IsolationLevel::ReadCommitted),
             lock_ms: limited.lock_ms,
             attempt_limit: Some(if is_patient && !has_limit { TOOLS_ATTEMPTS } else { limited.attempt_limit }),
             window: limited.window,
-            may_renew: flag("share.renew.acknowledge.enable").unwrap_or(true),
-            backoff_ms: number("share.retry.backoff.ms").unwrap_or(if is_patient { TOOLS_BACKOFF_MS } else { 0 }),
-            max_age_ms: number("share.record.max.age.ms").filter(|age| *age > 0),
+            may_renew: SHARE_RENEW_ACKNOWLEDGE_ENABLE.get(own),
+            backoff_ms: if is_patient && !SHARE_RETRY_BACKOFF_MS.is_set(own) {
+                TOOLS_BACKOFF_MS
+            } else {
+                SHARE_RETRY_BACKOFF_MS.unsigned(own)
+            },
+            max_age_ms: Some(SHARE_RECORD_MAX_AGE_MS.unsigned(own)).filter(|age| *age > 0),
             dead_letters,
             keeps_failed: cluster.image.has_safe_queues(),
             may_drop: true,

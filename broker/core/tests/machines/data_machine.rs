@@ -7,8 +7,8 @@ use std::fmt::Write as _;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::cluster::Cluster;
+use highwater_core::config::describe::BrokerSettings;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::config::{find, table};
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
 use highwater_core::effect::{Effect, VerificationId, Verify, WriteMarker};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
@@ -76,9 +76,8 @@ impl TestPartition {
     }
 
     fn config(&self) -> TopicConfig {
-        let default = |name: &str| find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default().to_owned();
-        let value = |name: &str| self.settings.get(name).cloned().unwrap_or_else(|| default(name));
-        TopicConfig { has_time_marks: self.has_time_marks, ..TopicConfig::from_values(&value, self.expiration_ms) }
+        let config = TopicConfig::of(&self.settings, BrokerSettings::at_start(&Default::default()));
+        TopicConfig { has_time_marks: self.has_time_marks, producer_expiration_ms: self.expiration_ms, ..config }
     }
 
     fn last(&self) -> EntryId {

@@ -2,6 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::cluster::Cluster;
+use highwater_core::config::declared::topic::CLEANUP_POLICY;
 use highwater_core::config::topic::{MirrorConfig, TopicConfig};
 use highwater_core::data::mirror::{Fetched, MirrorRequest, Position, Stop, StopReason};
 use highwater_core::data::{DataMachine, Reply, Request};
@@ -15,7 +16,7 @@ use highwater_protocol::records::record::Record;
 
 fn config(cleanup_policy: &str) -> TopicConfig {
     let mirror = Some(MirrorConfig { name: "old".to_owned(), is_promoting: false });
-    TopicConfig { mirror, cleanup_policy: [cleanup_policy.to_owned()].into(), ..TopicConfig::default() }
+    TopicConfig { mirror, cleanup_policy: CLEANUP_POLICY.parse(cleanup_policy).unwrap(), ..TopicConfig::default() }
 }
 
 /// Decides a request and folds its entry. The machine then continues from its snapshot.

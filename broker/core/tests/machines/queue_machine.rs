@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::cluster::Cluster;
+use highwater_core::config::Settings;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::config::{Settings, find, table};
 use highwater_core::controller::image::Image;
 use highwater_core::data::{Acks, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
@@ -57,8 +57,7 @@ impl TestQueue {
     }
 
     fn config() -> TopicConfig {
-        let default = |name: &str| find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default().to_owned();
-        TopicConfig { delays_delivery: true, ..TopicConfig::from_values(&default, 86_400_000) }
+        TopicConfig { delays_delivery: true, ..TopicConfig::default() }
     }
 
     fn view(&self) -> View {

@@ -159,7 +159,7 @@ impl Restore {
             lacks_pin,
             earlier,
             cuts_transaction: plan.cuts_transaction(),
-            expires: config.cleanup_policy.contains("delete") && (is_too_old || is_too_large),
+            expires: config.cleanup_policy.delete && (is_too_old || is_too_large),
         }))
     }
 

@@ -189,7 +189,7 @@ impl Restore {
         } else if origins.is_empty() {
             report.warn("done", "This cluster owns all its folders already");
         }
-        if !origins.is_empty() && self.shell.setting("remote.backup.ms").trim().starts_with('-') {
+        if !origins.is_empty() && self.shell.node.remote_config().backup_ms.is_none() {
             report.warn(
                 "backups_off",
                 "Backups are off in this cluster, so the bucket will have none of its new records: set remote.backup.ms",

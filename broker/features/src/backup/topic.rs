@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use highwater_core::config::declared::topic::{RETENTION_BYTES, RETENTION_MS};
 use highwater_core::controller::Request;
 use highwater_core::controller::backup::{SavedState, SavedTopic, UsedIds};
 use highwater_core::controller::bucket::{Beginning, BucketEdit};
@@ -89,7 +90,7 @@ impl Restore {
         let deleted_at = deleted_here.map(|deleted| deleted.deleted_at).or(deleted_at);
         let undoes_deletion = deleted_here.is_some() && topic.name == new_name;
         if !undoes_deletion || self.point.at_ms.is_some() {
-            for name in ["retention.ms", "retention.bytes"] {
+            for name in [RETENTION_MS.name(), RETENTION_BYTES.name()] {
                 topic.settings.insert(name.to_owned(), "-1".to_owned());
             }
             report.warn("keeps_all", "The topic keeps all records until you set its retention.ms");

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::admin::RemotePartition;
+use highwater_core::config::declared::tiering::REMOTE_BACKUP_MS;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
@@ -129,8 +130,7 @@ fn pause_after(effort: Duration, interval: Duration) -> Duration {
 /// Whether this node leads the controller, and `remote.backup.ms` is not given. That is a mistake if the cluster has had backups.
 fn are_backups_forgotten(shell: &Shell) -> bool {
     let node = &shell.node;
-    let is_unset =
-        shell.image().broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
+    let is_unset = node.setting_if_set(REMOTE_BACKUP_MS).is_none();
     is_unset && node.controller().serving().is_some() && owned_bucket(shell).is_some()
 }
 

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use highwater_bucket::s3::{Credentials, User};
 use highwater_client::ClientBuilder;
 use highwater_common::source_token::{SourceToken, authorities_in};
+use highwater_core::config::declared::tiering::REMOTE_CREDENTIALS;
+use highwater_core::config::tiering::BucketCredentials;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{Authorities, HttpClient, SystemNetwork};
 use highwater_services::config::MIRROR_IAM_HOSTS;
-use highwater_services::config::bucket::asks_instance;
 use highwater_services::feature_state::mirrors::SOURCE;
 use highwater_services::outgoing::Guard;
 use highwater_services::shell::Shell;
@@ -36,8 +37,10 @@ pub(super) fn add_login(
     }
 
     let http = HttpClient::new(Arc::new(SystemNetwork), Some(shell.mirrors.guard.clone()), authorities(mirror));
-    let own = shell.node.static_config().get("remote.credentials").map_or("", String::as_str);
-    let credentials = if asks_instance(own)? { Credentials::Instance } else { Credentials::Variables };
+    let credentials = match shell.node.setting(REMOTE_CREDENTIALS) {
+        BucketCredentials::Instance => Credentials::Instance,
+        BucketCredentials::Environment => Credentials::Variables,
+    };
     let login = token.into_login(http, credentials, User::Node, shell.config.https_proxy.clone())?;
     Ok((builder.sasl(login), guards))
 }

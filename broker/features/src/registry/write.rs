@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use highwater_core::config::declared::broker::REGISTRY_MAX_BYTES;
 use highwater_core::controller::registry::{
     Action, CONFLICT, Code, Configuration, Deletion, Edit, Registry, RegistryError, SubjectName, SubjectSettings,
     check_level,
@@ -168,7 +169,7 @@ impl Writer {
 
 /// Returns `registry.max.bytes`.
 pub fn max_bytes(shell: &Shell) -> u64 {
-    shell.setting("registry.max.bytes").trim().parse().expect("settings are checked when they are set")
+    shell.node.setting(REGISTRY_MAX_BYTES).unsigned_abs()
 }
 
 /// Returns whether the controller has stored the edit. Either way, the node's image is then as new as the controller's was.

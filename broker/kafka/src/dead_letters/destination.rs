@@ -6,6 +6,8 @@ use std::time::Duration;
 use highwater_client::admin::NewTopic;
 use highwater_client::embedded::explain_denial;
 use highwater_client::{Acks, Client, ErrorCode, Producer};
+use highwater_core::config::declared::share_coordinator::LETTER_AUTO_CREATE_TOPICS;
+use highwater_core::config::declared::topic::LETTER_GROUP_ENABLE;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::queue::DeadLetterSettings;
 use highwater_protocol::acl::Operation;
@@ -22,7 +24,7 @@ use crate::peer::PeerPort;
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The setting by which a topic consents to the letters of any group.
-const CONSENT: &str = "errors.deadletterqueue.group.enable";
+const CONSENT: &str = LETTER_GROUP_ENABLE.name();
 
 /// A topic for letters, with a producer that has the writer's rights.
 pub(super) struct DeadLetterTopic {
@@ -110,8 +112,7 @@ impl Destinations {
     }
 
     async fn create_if_allowed(&self, name: &str, writer: &Delegation) -> Result<(), String> {
-        let setting = self.delegate.shell.setting("errors.deadletterqueue.auto.create.topics.enable");
-        if !setting.trim().eq_ignore_ascii_case("true") {
+        if !self.delegate.shell.node.setting(LETTER_AUTO_CREATE_TOPICS) {
             return Ok(());
         }
 

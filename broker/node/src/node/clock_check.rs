@@ -1,6 +1,6 @@
 //! Reports a wrong or jumping clock of this host, and deals with what the majority's time cannot correct.
 
-use highwater_core::config::describe::broker_value;
+use highwater_core::config::declared::tiering::REMOTE_BUCKET;
 use highwater_protocol::ids::Monotonic;
 
 use crate::base::clock::{Clock, ClockBase, MajorityTime};
@@ -73,8 +73,6 @@ impl Node {
     }
 
     fn uses_s3(&self) -> bool {
-        let image = self.image();
-        let settings = image.broker_settings(self.identity.node_id, self.static_config());
-        broker_value("remote.bucket", &settings).trim().starts_with("s3://")
+        self.setting(REMOTE_BUCKET).is_some_and(|url| url.to_ascii_lowercase().starts_with("s3://"))
     }
 }

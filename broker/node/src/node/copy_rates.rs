@@ -6,16 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_core::config::Settings;
+use highwater_core::config::declared::broker::{
+    FOLLOWER_REPLICATION_THROTTLED_RATE, LEADER_REPLICATION_THROTTLED_RATE,
+};
+use highwater_core::config::{Setting, Settings};
 use highwater_core::controller::image::Image;
 use highwater_protocol::ids::{Monotonic, PartitionId};
 
 use crate::base::ids::node_of;
 use crate::node::Node;
-
-/// Kafka's broker settings for the bytes per second that a broker receives and sends of logs that replicas lack.
-pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
-const LEADER_RATE: &str = "leader.replication.throttled.rate";
 
 /// The new replicas of an image, each with its node.
 #[derive(Default)]
@@ -29,7 +28,7 @@ impl Node {
     pub(crate) fn refill_throttle(&self, image: &Arc<Image>, new: &mut NewReplicas, now: Monotonic) {
         let mut rates = BTreeMap::new();
         for node_id in self.context.peers.nodes() {
-            let changed = rate(image, node_id, &Settings::new(), FOLLOWER_RATE);
+            let changed = rate(image, node_id, &Settings::new(), FOLLOWER_REPLICATION_THROTTLED_RATE);
             if let Some(rate) = changed.or_else(|| self.context.heartbeats.follower_rate(node_id)) {
                 rates.insert(Some(node_id), rate);
             }
@@ -39,7 +38,8 @@ impl Node {
                 rates.entry(Some(node_id)).and_modify(|rate| *rate /= senders.len() as u64);
             }
         }
-        if let Some(rate) = rate(image, self.identity.node_id, self.static_config(), LEADER_RATE) {
+        if let Some(rate) = rate(image, self.identity.node_id, self.static_config(), LEADER_REPLICATION_THROTTLED_RATE)
+        {
             rates.insert(None, rate);
         }
         self.context.throttle.refill(rates, now);
@@ -47,7 +47,7 @@ impl Node {
 
     /// Returns the rate for receiving that this process was started with. Other nodes learn it from heartbeats.
     pub(crate) fn fixed_follower_rate(&self) -> Option<u64> {
-        self.static_config().get(FOLLOWER_RATE)?.trim().parse().ok()
+        u64::try_from(FOLLOWER_REPLICATION_THROTTLED_RATE.get(&**self.static_config())?).ok()
     }
 
     /// Returns the leaders that copy to each node.
@@ -74,6 +74,6 @@ impl Node {
 }
 
 /// Returns the value of a rate on a node, if it is set.
-pub(crate) fn rate(image: &Image, node_id: i32, fixed: &Settings, name: &str) -> Option<u64> {
-    image.broker_settings(node_id, fixed).get(name)?.trim().parse().ok()
+pub(crate) fn rate(image: &Image, node_id: i32, fixed: &Settings, setting: Setting<Option<i64>>) -> Option<u64> {
+    u64::try_from(setting.get(&image.broker_settings(node_id, fixed))?).ok()
 }

@@ -55,7 +55,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use highwater_core::config::Settings;
+use highwater_core::config::{Setting, Settings, Value};
 use highwater_core::controller::ControllerMachine;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::Mode;
@@ -265,6 +265,16 @@ impl Node {
     /// Kafka's static broker configuration, by setting name.
     pub fn static_config(&self) -> &Arc<Settings> {
         &self.options.static_config
+    }
+
+    /// Returns the value of a broker setting that is in force on this node.
+    pub fn setting<T: Value>(&self, setting: Setting<T>) -> T {
+        setting.get(&self.image().broker_settings(self.identity.node_id, self.static_config()))
+    }
+
+    /// Returns the value of a broker setting if it is set for this node, at runtime or at its start.
+    pub fn setting_if_set<T: Value>(&self, setting: Setting<T>) -> Option<T> {
+        setting.if_set(&self.image().broker_settings(self.identity.node_id, self.static_config()))
     }
 
     /// How many connections carry entries to each node, and how many threads each kind of background work has.

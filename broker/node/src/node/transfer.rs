@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use highwater_core::config::declared::broker::FOLLOWER_REPLICATION_THROTTLED_RATE;
 use highwater_protocol::ids::{Monotonic, PartitionId};
 use highwater_storage::error::StorageError;
 use highwater_storage::transfer::OutgoingTransfer;
@@ -16,7 +17,7 @@ use crate::base::outbox::Outbox;
 use crate::error::NodeError;
 use crate::limits::{PIECE_BYTES, SMALLEST_PIECE_BYTES, TRANSFER_TIMEOUT_MS, TRANSFERS};
 use crate::node::Node;
-use crate::node::copy_rates::{self, FOLLOWER_RATE};
+use crate::node::copy_rates;
 use crate::peer::messages::{PeerRequest, PeerResponse, Piece, PieceRequest, TransferOffer};
 use crate::peer::transfers::{Incoming, Outgoing};
 
@@ -191,7 +192,12 @@ impl Node {
     /// Delays the next piece, so that the configured rate is kept. The delay is limited, because the leader drops a
     /// transfer that is silent for too long.
     fn throttle_transfers(&self, bytes: u64, now: Monotonic) {
-        let rate = copy_rates::rate(&self.image(), self.identity.node_id, self.static_config(), FOLLOWER_RATE);
+        let rate = copy_rates::rate(
+            &self.image(),
+            self.identity.node_id,
+            self.static_config(),
+            FOLLOWER_REPLICATION_THROTTLED_RATE,
+        );
         let Some(rate) = rate else { return };
         let takes_ms = (bytes.saturating_mul(1000) / rate.max(1)).min(TRANSFER_TIMEOUT_MS / 2);
         let mut state = self.context.transfers.0.lock();

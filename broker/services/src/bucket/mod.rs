@@ -17,7 +17,10 @@ mod tests;
 use std::sync::{Arc, OnceLock, Weak};
 
 use highwater_bucket::url::{BucketUrl, parse_region};
-use highwater_core::config::describe::broker_value;
+use highwater_core::config::declared::tiering::{
+    REMOTE_BUCKET, REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND, REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND,
+    REMOTE_REGION,
+};
 use highwater_core::controller::image::Image;
 use highwater_http::Proxy;
 use highwater_node::Node;
@@ -115,8 +118,8 @@ impl Buckets {
     }
 
     /// Returns `remote.bucket` of the node's own configuration, over which a setting of the cluster wins.
-    pub fn own_url(&self) -> &str {
-        self.node.static_config().get("remote.bucket").map_or("", |url| url.trim())
+    pub fn own_url(&self) -> Option<String> {
+        REMOTE_BUCKET.get(&**self.node.static_config())
     }
 
     /// Tests the bucket after the start, after each change of its settings, and again for as long as the test fails.
@@ -176,8 +179,8 @@ impl Buckets {
         state.image = Arc::downgrade(&image);
 
         let settings = image.broker_settings(self.node.identity().node_id, self.node.static_config());
-        let value = |name| broker_value(name, &settings).trim().to_owned();
-        let choice = Choice { url: value("remote.bucket"), region: value("remote.region") };
+        let url = REMOTE_BUCKET.get(&settings).unwrap_or_default();
+        let choice = Choice { url, region: REMOTE_REGION.get(&settings).unwrap_or_default() };
         if choice != state.choice {
             state.probe = None;
             state.tested = None;
@@ -190,9 +193,8 @@ impl Buckets {
             state.choice = choice;
         }
         if let Some(Ok(shared)) = self.shared.get() {
-            let rate = |name| value(name).parse().unwrap_or(u64::MAX);
-            shared.uploads.set_rate(rate("remote.log.manager.copy.max.bytes.per.second"));
-            shared.downloads.set_rate(rate("remote.log.manager.fetch.max.bytes.per.second"));
+            shared.uploads.set_rate(REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND.limit(&settings));
+            shared.downloads.set_rate(REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND.limit(&settings));
         }
         state
     }

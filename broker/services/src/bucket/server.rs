@@ -9,12 +9,13 @@ use highwater_bucket::azure::{self, AzureSettings};
 use highwater_bucket::s3::{Credentials, S3, S3Settings, User};
 use highwater_bucket::{Failure, FailureKind, Objects, Variables};
 use highwater_core::config::Settings;
+use highwater_core::config::declared::tiering::{REMOTE_CREDENTIALS, REMOTE_ENDPOINT};
+use highwater_core::config::tiering::BucketCredentials;
 use highwater_http::Proxy;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 use object_store::MultipartUpload;
 
 use super::store::{Parts, Result, Store};
-use crate::config::bucket::asks_instance;
 
 /// The objects on a server.
 pub(super) struct ServerBucket(Arc<Objects>);
@@ -29,12 +30,12 @@ impl ServerBucket {
         proxy: Proxy,
         variable: Variables<'_>,
     ) -> std::result::Result<Self, String> {
-        let asks_instance = asks_instance(own.get("remote.credentials").map_or("", String::as_str))?;
+        let asks_instance = REMOTE_CREDENTIALS.get(own) == BucketCredentials::Instance;
         let settings = S3Settings {
             bucket: name.to_owned(),
             prefix,
             region: Some(region.to_owned()),
-            endpoint: own.get("remote.endpoint").cloned(),
+            endpoint: REMOTE_ENDPOINT.get(own),
             credentials: if asks_instance { Credentials::Instance } else { Credentials::Variables },
             user: User::Node,
             proxy,
@@ -51,10 +52,10 @@ impl ServerBucket {
         proxy: Proxy,
         variable: Variables<'_>,
     ) -> std::result::Result<Self, String> {
-        if asks_instance(own.get("remote.credentials").map_or("", String::as_str))? {
+        if REMOTE_CREDENTIALS.get(own) == BucketCredentials::Instance {
             return Err("remote.credentials=instance is only for S3: remove it, and use Azure's variables".to_owned());
         }
-        let settings = AzureSettings { container, prefix, endpoint: own.get("remote.endpoint").cloned(), proxy };
+        let settings = AzureSettings { container, prefix, endpoint: REMOTE_ENDPOINT.get(own), proxy };
         Ok(Self(Arc::new(azure::open(settings, variable)?)))
     }
 }

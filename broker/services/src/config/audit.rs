@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::ConfigError;
-use super::raw::list_items;
+use super::keys::{AUDIT_EVENTS, AUDIT_TO};
 
 /// Settings of the audit log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -26,14 +26,13 @@ pub(crate) enum AuditOutput {
 }
 
 impl AuditSettings {
-    pub(super) fn parse(to: Option<&str>, events: Option<&str>) -> Result<Self, ConfigError> {
-        let to = AuditOutput::parse(to.unwrap_or("log"))?;
-        let mut settings = Self { to, ..Self::default() };
-        for event in list_items(events.unwrap_or_default()) {
-            match event {
+    pub(super) fn parse(to: &str, events: &[String]) -> Result<Self, ConfigError> {
+        let mut settings = Self { to: AuditOutput::parse(to)?, ..Self::default() };
+        for event in events {
+            match event.as_str() {
                 "+login" => settings.has_logins = true,
                 "+access" => settings.has_access = true,
-                _ => return Err(unsupported("audit.events", event, "+login, +access or both")),
+                _ => return Err(unsupported(AUDIT_EVENTS.name(), event, "+login, +access or both")),
             }
         }
         Ok(settings)
@@ -47,7 +46,7 @@ impl AuditOutput {
         }
         let path = match text.strip_prefix("file:") {
             Some(path) if !path.is_empty() => PathBuf::from(path),
-            _ => return Err(unsupported("audit.to", text, "log or file:PATH")),
+            _ => return Err(unsupported(AUDIT_TO.name(), text, "log or file:PATH")),
         };
 
         if let Some(dir) = path.parent()
@@ -71,7 +70,10 @@ mod tests {
 
     #[test]
     fn outputs_and_events_are_parsed() {
-        let parse = |to, events| AuditSettings::parse(to, events).map_err(|error| error.to_string());
+        let parse = |to: Option<&str>, events: Option<&str>| {
+            let events = AUDIT_EVENTS.parse(events.unwrap_or_default()).expect("a list");
+            AuditSettings::parse(to.unwrap_or("log"), &events).map_err(|error| error.to_string())
+        };
         assert_eq!(parse(None, None), Ok(AuditSettings::default()));
         let file = AuditOutput::File("/var/log/audit".into());
         assert_eq!(

@@ -6,7 +6,7 @@ use highwater_core::config::table;
 
 use super::first_users::{ADMIN, ADMIN_PASSWORD};
 use super::image_variables::{self, OF_BITNAMI};
-use super::{ConfigError, KEYS, RawConfig, listeners};
+use super::{ConfigError, RawConfig, keys, listeners};
 
 const PREFIX: &str = "HIGHWATER_";
 const KAFKA_PREFIX: &str = "HIGHWATER_KAFKA__";
@@ -112,10 +112,10 @@ fn similar_variable(name: &str) -> Option<String> {
 /// Returns the variables for our own keys and for Kafka's settings, the short ones first.
 fn known_variables() -> Vec<String> {
     let mut variables: Vec<String> = SHORT.iter().map(|(short, _)| (*short).to_owned()).collect();
-    for (section, key) in KEYS.iter().filter_map(|key| key.split_once('.')) {
+    for (section, key) in keys::all().filter_map(|key| key.name.split_once('.')) {
         variables.push(format!("{PREFIX}{section}__{}", key.replace('.', "_")).to_uppercase());
     }
-    for def in table::BROKER {
+    for def in table::BROKER.iter() {
         variables.push(format!("{KAFKA_PREFIX}{}", def.name.replace('.', "_").to_uppercase()));
     }
     variables

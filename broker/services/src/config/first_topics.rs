@@ -1,7 +1,8 @@
 //! Parses the topics to create at startup, written as in `KAFKA_CREATE_TOPICS`:
 //! NAME:PARTITIONS:REPLICAS:CLEANUP_POLICY, with commas between topics.
 
-use highwater_core::config::{check, find, table};
+use highwater_core::config::declared::topic::CLEANUP_POLICY;
+use highwater_core::config::topic::CleanupPolicy;
 
 use super::ConfigError;
 
@@ -15,7 +16,7 @@ pub struct FirstTopic {
     /// -1 for the broker's `default.replication.factor`.
     pub replicas: i16,
     /// `cleanup.policy`, if it is not the broker's.
-    pub cleanup_policy: Option<String>,
+    pub cleanup_policy: Option<CleanupPolicy>,
 }
 
 /// Parses the list. Kafka's images allow line breaks as well as commas.
@@ -36,12 +37,8 @@ fn parse_first_topic(text: &str) -> Result<FirstTopic, String> {
     if parts.len() > 4 {
         return Err(format!("too many parts ({})", parts.len()));
     }
-    let cleanup_policy = part(3).map(str::to_owned);
-    if let Some(policy) = &cleanup_policy
-        && let Some(def) = find(table::TOPIC, "cleanup.policy")
-    {
-        check(def, policy)?;
-    }
+    let checked_policy = part(3).map(|policy| CLEANUP_POLICY.definition().check(policy)).transpose()?;
+    let cleanup_policy = checked_policy.and_then(|policy| CLEANUP_POLICY.parse(&policy));
     let partitions = part(1).map_or(Ok(-1), |count| positive(count, "partitions"))?;
     let replicas = part(2).map_or(Ok(-1), |count| positive(count, "replicas"))?;
     Ok(FirstTopic { name, partitions, replicas, cleanup_policy })
@@ -64,7 +61,7 @@ mod tests {
             name: name.to_owned(),
             partitions,
             replicas,
-            cleanup_policy: policy.map(str::to_owned),
+            cleanup_policy: policy.and_then(|policy| CLEANUP_POLICY.parse(policy)),
         };
         let read = parse_first_topics("orders:6:3, prices:1:1:compact,\nplain,").expect("a good list");
         assert_eq!(

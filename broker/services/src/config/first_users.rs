@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use super::of_listener::read_secret;
-use super::{ConfigError, Password, RawConfig};
+use super::{ConfigError, Password, RawConfig, keys};
 
 /// The name of an administrator who logs in with a password.
-pub(super) const ADMIN: &str = "security.admin";
-pub(super) const ADMIN_PASSWORD: &str = "security.admin.password";
+pub(super) const ADMIN: &str = keys::SECURITY_ADMIN.name();
+pub(super) const ADMIN_PASSWORD: &str = keys::SECURITY_ADMIN_PASSWORD.name();
 /// Variables of Bitnami's image. The items of both lists belong together.
-pub(super) const USERS: &str = "KAFKA_CLIENT_USERS";
-pub(super) const PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
+pub(super) const USERS: &str = keys::KAFKA_CLIENT_USERS.name();
+pub(super) const PASSWORDS: &str = keys::KAFKA_CLIENT_PASSWORDS.name();
 /// The user as which brokers log in to each other there, and people with Kafka's tools.
-pub(super) const BROKER_USER: &str = "KAFKA_INTER_BROKER_USER";
-pub(super) const BROKER_PASSWORD: &str = "KAFKA_INTER_BROKER_PASSWORD";
+pub(super) const BROKER_USER: &str = keys::KAFKA_INTER_BROKER_USER.name();
+pub(super) const BROKER_PASSWORD: &str = keys::KAFKA_INTER_BROKER_PASSWORD.name();
 
 impl RawConfig {
     /// Returns the name of the administrator, and all users to create with their passwords.

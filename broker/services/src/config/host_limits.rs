@@ -2,14 +2,14 @@
 
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
-use highwater_core::config::address_limits::ADDRESS_LIMITS;
+use highwater_core::config::declared::broker::MAX_CONNECTIONS_PER_IP_OVERRIDES;
 
 use super::RawConfig;
 
 impl RawConfig {
     /// Removes the hosts that have no address, and returns their names.
     pub(super) fn resolve_limited_hosts(&mut self) -> Vec<String> {
-        let Some(list) = self.kafka.get_mut(ADDRESS_LIMITS) else { return Vec::new() };
+        let Some(list) = self.kafka.get_mut(MAX_CONNECTIONS_PER_IP_OVERRIDES.name()) else { return Vec::new() };
         let mut items: Vec<String> = Vec::new();
         let mut unresolved: Vec<String> = Vec::new();
         for item in list.split(',') {

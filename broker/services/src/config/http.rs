@@ -1,13 +1,7 @@
 //! `http.open`, `http.trust.local`, `http.metrics`, `http.hosts` and `http.cors.origins`: who may use the routes of the HTTP port that show or change data.
 
-use super::raw::list_items;
+use super::keys::{HTTP_CORS_ORIGINS, HTTP_HOSTS, HTTP_METRICS, HTTP_OPEN, HTTP_TRUST_LOCAL, MetricsAccess};
 use super::{ClientAuth, Config, ConfigError, KafkaListener, RawConfig, address, host_name};
-
-pub(super) const OPEN: &str = "http.open";
-pub(super) const HOSTS: &str = "http.hosts";
-pub(super) const METRICS: &str = "http.metrics";
-pub(super) const ORIGINS: &str = "http.cors.origins";
-pub(super) const TRUST_LOCAL: &str = "http.trust.local";
 
 /// Settings of the HTTP port.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -23,46 +17,34 @@ pub struct HttpSettings {
     origins: Vec<String>,
 }
 
-/// What callers on other hosts may do on a node without logins.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HttpOpen {
-    None,
-    Read,
-    All,
+highwater_core::choice! {
+    /// What callers on other hosts may do on a node without logins.
+    pub enum HttpOpen {
+        None = "none",
+        Read = "read",
+        All = "all",
+    }
 }
 
 impl HttpSettings {
     pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
-        let open = match lowercase_value(given, OPEN).as_str() {
-            "" | "none" => HttpOpen::None,
-            "read" => HttpOpen::Read,
-            "all" => HttpOpen::All,
-            other => return Err(bad_value(OPEN, other, "none, read or all")),
-        };
-        let trusts_local = match lowercase_value(given, TRUST_LOCAL).as_str() {
-            "" | "true" => true,
-            "false" => false,
-            other => return Err(bad_value(TRUST_LOCAL, other, "true or false")),
-        };
-        let has_closed_metrics = match lowercase_value(given, METRICS).as_str() {
-            "" | "open" => false,
-            "closed" => true,
-            other => return Err(bad_value(METRICS, other, "open or closed")),
-        };
+        let open = HTTP_OPEN.get(&given.own);
+        let trusts_local = HTTP_TRUST_LOCAL.get(&given.own);
+        let has_closed_metrics = HTTP_METRICS.get(&given.own) == MetricsAccess::Closed;
 
         let mut hosts = Vec::new();
-        for item in list_items(&lowercase_value(given, HOSTS)) {
+        for item in &HTTP_HOSTS.get(&given.own) {
             let Some((host, _port)) = address::split(item) else {
-                return Err(bad_value(HOSTS, item, "host names, as in kafka.example"));
+                return Err(bad_value(HTTP_HOSTS.name(), item, "host names, as in kafka.example"));
             };
             hosts.push(host);
         }
         hosts.push(host_name().to_lowercase());
 
         let mut origins = Vec::new();
-        for item in list_items(&lowercase_value(given, ORIGINS)) {
+        for item in &HTTP_CORS_ORIGINS.get(&given.own) {
             let Some(origin) = origin(item) else {
-                return Err(bad_value(ORIGINS, item, "* or origins, as in https://shop.example:8443"));
+                return Err(bad_value(HTTP_CORS_ORIGINS.name(), item, "* or origins, as in https://shop.example:8443"));
             };
             origins.push(origin);
         }
@@ -73,10 +55,6 @@ impl HttpSettings {
     pub fn allows_origin(&self, origin: &str) -> bool {
         self.origins.iter().any(|allowed| allowed == "*" || allowed.eq_ignore_ascii_case(origin))
     }
-}
-
-fn lowercase_value(given: &RawConfig, key: &str) -> String {
-    given.own_value(key).unwrap_or_default().to_lowercase()
 }
 
 fn bad_value(key: &str, value: &str, expected: &str) -> ConfigError {

@@ -63,7 +63,7 @@ pub(super) fn secret_file(key: &str, value: &str) -> Option<(String, PathBuf)> {
         (_, Some(store)) => (format!("{store}.password"), Path::new(SECRETS).join(value)),
         _ => return None,
     };
-    find_setting(&setting).filter(|def| def.sensitive).map(|_| (setting, path))
+    find_setting(&setting).filter(|def| def.is_sensitive()).map(|_| (setting, path))
 }
 
 fn value_of(variables: &[(String, String)], name: &str) -> Option<String> {

@@ -1,4 +1,4 @@
-//! Checks `log.level` and `log.format`.
+//! Checks `log.level`.
 
 use highwater_client::suggestion::nearest;
 use tracing_subscriber::EnvFilter;
@@ -7,16 +7,6 @@ use super::ConfigError;
 use super::suggestion::did_you_mean;
 
 const LEVELS: &[&str] = &["error", "warn", "info", "debug", "trace", "off"];
-const FORMATS: &[&str] = &["text", "json"];
-
-/// Returns whether log lines are JSON.
-pub(super) fn is_json(format: &str) -> Result<bool, ConfigError> {
-    let format = format.to_lowercase();
-    if FORMATS.contains(&format.as_str()) {
-        return Ok(format == "json");
-    }
-    Err(not_one_of("log.format", &format, FORMATS))
-}
 
 /// Checks a level, or a filter as in `RUST_LOG`: levels and TARGET=LEVEL, separated by commas. In such a filter, a
 /// single word is a module name that enables only this module, so a misspelt level would silence the node.
@@ -58,12 +48,5 @@ mod tests {
             let error = checked_level(bad).expect_err(reason).to_string();
             assert!(error.starts_with(reason), "{error}");
         }
-    }
-
-    #[test]
-    fn the_format_is_text_or_json() {
-        assert_eq!((is_json("Json").ok(), is_json("text").ok()), (Some(true), Some(false)));
-        let error = is_json("jsno").expect_err("misspelt").to_string();
-        assert_eq!(error, "log.format jsno is not one of text, json; did you mean json?");
     }
 }

@@ -19,6 +19,7 @@ mod https_proxy;
 mod image_variables;
 mod java_pattern;
 mod kafka_only;
+pub mod keys;
 mod limits;
 pub mod listeners;
 mod logging;
@@ -30,7 +31,11 @@ mod proxy;
 mod push;
 mod quorum_bootstrap;
 mod raw;
+#[cfg(test)]
+mod reference_page;
 mod security;
+#[cfg(test)]
+mod spellings;
 mod sso;
 mod suggestion;
 mod tls;
@@ -42,9 +47,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use highwater_client::suggestion::nearest;
-use highwater_common::node_keys::KEYS;
 use highwater_common::units;
-use highwater_core::config::{Settings, check, find, table};
+use highwater_core::config::declared::broker::{self, ReplicaSelector};
+use highwater_core::config::declared::coordinator::GROUP_COORDINATOR_APPEND_LINGER_MS;
+pub(crate) use highwater_core::config::declared::security::ClientAuth;
+use highwater_core::config::declared::security::SECURITY_ENFORCE;
+use highwater_core::config::{ConfigDef, Settings, table};
 
 pub(crate) use self::audit::AuditOutput;
 pub use self::audit::AuditSettings;
@@ -61,11 +69,9 @@ pub use self::proxy::ProxySettings;
 pub use self::push::{ALLOW as PUSH_ALLOW, MIRROR_ALLOW, MIRROR_IAM_HOSTS, PushSettings};
 pub(crate) use self::push::{Destination, Hosts};
 pub use self::raw::RawConfig;
-use self::raw::list_items;
-use self::security::ENFORCE;
 pub use self::security::{LoginSettings, Password, SaslMechanism, SecuritySettings};
 pub use self::sso::{SsoClient, SsoSettings};
-pub(crate) use self::tls::{ClientAuth, PemSource};
+pub(crate) use self::tls::PemSource;
 pub use self::tls::{StorePasswords, TlsSettings};
 pub(crate) use self::tokens::{KeySource, TokenSettings};
 pub use self::volumes::has_data;
@@ -165,7 +171,7 @@ impl Config {
     /// Checks all keys and values.
     pub fn resolve(mut given: RawConfig) -> Result<Self, ConfigError> {
         for key in given.own.keys() {
-            if !KEYS.contains(&key.as_str()) {
+            if keys::find(key).is_none() {
                 return Err(unknown_own_key(key));
             }
         }
@@ -173,22 +179,20 @@ impl Config {
         given.replace_placeholders()?;
         let unresolved_hosts = given.resolve_limited_hosts();
         // Clients can see Kafka's settings of a broker, and this one.
-        given.kafka.extend(given.own.remove_entry(ENFORCE));
+        given.kafka.extend(given.own.remove_entry(SECURITY_ENFORCE.name()));
+        check_own_keys(&mut given)?;
         check_kafka_settings(&mut given)?;
         given.apply_kafka_aliases()?;
 
         let id = configured_node_id(&given)?;
-        check_roles(given.setting_or_default("process.roles"))?;
+        check_roles(&broker::PROCESS_ROLES.get(&given.kafka))?;
         let NodeAddresses { node_id, nodes, peer, future_peer, listeners } = node_addresses(&given, id)?;
         without_effect::check(&given, &listeners)?;
         bucket::check(&given)?;
 
         let (dir, unused_volume) = data_dir(&given);
-        let has_request_limit = given.setting_number("queued.max.request.bytes") >= 0;
-        let request_memory_bytes = has_request_limit.then(|| given.limit_usize("queued.max.request.bytes"));
-        let linger_ms = given.setting_or_default("group.coordinator.append.linger.ms").parse().ok();
-        let journal_dir = given.setting_or_default("log.journal.dir");
-        let journal_dir = if journal_dir.is_empty() { None } else { Some(PathBuf::from(journal_dir)) };
+        let kafka = &given.kafka;
+        let linger_ms = u64::try_from(GROUP_COORDINATOR_APPEND_LINGER_MS.get(kafka)).ok();
 
         let own = |key: &str| given.own.get(key).map(String::as_str);
         Ok(Self {
@@ -202,35 +206,35 @@ impl Config {
             dir,
             unused_volume,
             unresolved_hosts,
-            first_topics: first_topics::parse_first_topics(own("cluster.topics").unwrap_or_default())?,
+            first_topics: first_topics::parse_first_topics(&keys::CLUSTER_TOPICS.get(&given.own))?,
             https_proxy: https_proxy::read(&given)?,
             sso: SsoSettings::read(&given, &listeners)?,
             proxy: ProxySettings::read(&given, &listeners)?,
             listeners,
             security: SecuritySettings::read(&given)?,
-            audit: AuditSettings::parse(own("audit.to"), own("audit.events"))?,
+            audit: AuditSettings::parse(&keys::AUDIT_TO.get(&given.own), &keys::AUDIT_EVENTS.get(&given.own))?,
             http: with_port("node.http", own("node.http").unwrap_or("127.0.0.1:8080"), 8080)?,
             registry: own("node.registry").map(|address| with_port("node.registry", address, 8081)).transpose()?,
             http_access: HttpSettings::read(&given)?,
             push: PushSettings::read(&given)?,
             iam_hosts: Destination::read_iam_hosts(&given)?,
             mirror_sources: Destination::read(&given, MIRROR_ALLOW)?,
-            rack: given.own.get("node.rack").or(given.kafka.get("broker.rack")).cloned(),
-            json_logs: logging::is_json(own("log.format").unwrap_or("text"))?,
-            log_level: logging::checked_level(own("log.level").unwrap_or("info"))?,
-            max_idle: Duration::from_millis(given.limit_u64("connections.max.idle.ms").min(u64::from(u32::MAX))),
-            max_request_bytes: given.limit_usize("socket.request.max.bytes"),
-            request_memory_bytes,
-            fetch_max_bytes: given.limit_usize("fetch.max.bytes"),
-            fetch_sessions: given.limit_usize("max.incremental.fetch.session.cache.slots"),
-            selects_by_rack: given.setting_or_default("replica.selector.class").ends_with("RackAwareReplicaSelector"),
-            retention_check: Duration::from_millis(given.limit_u64("log.retention.check.interval.ms")),
+            rack: keys::NODE_RACK.get(&given.own).or(broker::BROKER_RACK.get(kafka)),
+            json_logs: keys::LOG_FORMAT.get(&given.own) == keys::LogFormat::Json,
+            log_level: logging::checked_level(&keys::LOG_LEVEL.get(&given.own))?,
+            max_idle: Duration::from_millis(broker::CONNECTIONS_MAX_IDLE_MS.limit(kafka).min(u64::from(u32::MAX))),
+            max_request_bytes: broker::SOCKET_REQUEST_MAX_BYTES.size_limit(kafka),
+            request_memory_bytes: usize::try_from(broker::QUEUED_MAX_REQUEST_BYTES.get(kafka)).ok(),
+            fetch_max_bytes: broker::FETCH_MAX_BYTES.size_limit(kafka),
+            fetch_sessions: broker::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS.size_limit(kafka),
+            selects_by_rack: broker::REPLICA_SELECTOR_CLASS.get(kafka) == Some(ReplicaSelector::RackAware),
+            retention_check: Duration::from_millis(broker::LOG_RETENTION_CHECK_INTERVAL_MS.limit(kafka)),
             linger: linger_ms.map(Duration::from_millis),
-            free_space_floor_bytes: given.limit_u64("log.free.space.floor.bytes"),
-            unsynced_max_bytes: given.limit_u64("log.unsynced.max.bytes"),
-            journal_dir,
-            journal_file_bytes: given.limit_u64("log.journal.file.bytes"),
-            scrub_bytes_per_second: given.limit_u64("log.scrub.bytes.per.second"),
+            free_space_floor_bytes: broker::LOG_FREE_SPACE_FLOOR_BYTES.limit(kafka),
+            unsynced_max_bytes: broker::LOG_UNSYNCED_MAX_BYTES.limit(kafka),
+            journal_dir: broker::LOG_JOURNAL_DIR.get(kafka).map(PathBuf::from),
+            journal_file_bytes: broker::LOG_JOURNAL_FILE_BYTES.limit(kafka),
+            scrub_bytes_per_second: broker::LOG_SCRUB_BYTES_PER_SECOND.limit(kafka),
             unresolved_passwords: given.unresolved_passwords.into_keys().collect(),
             foreign: given.foreign,
             kafka_settings: without_passwords(given.kafka),
@@ -308,12 +312,29 @@ impl Config {
     }
 }
 
-/// Checks the names and values of Kafka's settings, and converts values with units to plain numbers.
+/// Checks the values of our own keys, and gives them their canonical spelling.
+fn check_own_keys(given: &mut RawConfig) -> Result<(), ConfigError> {
+    for (key, value) in &mut given.own {
+        let def = keys::find(key).expect("the names were checked");
+        // An empty value counts as not set, unless the code that reads the key rejects it.
+        if !value.trim().is_empty() {
+            *value = checked_value(def, key, value)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks a value, which may have a unit, and returns its canonical spelling.
+fn checked_value(def: &ConfigDef, key: &str, value: &str) -> Result<String, ConfigError> {
+    let plain = units::setting(key, value).map_err(ConfigError::BadValue)?;
+    def.check(&plain).map_err(ConfigError::BadValue)
+}
+
+/// Checks the names and values of Kafka's settings, and gives the values their canonical spelling.
 fn check_kafka_settings(given: &mut RawConfig) -> Result<(), ConfigError> {
     for (key, value) in &mut given.kafka {
         let def = find_setting(key).ok_or_else(|| unknown_kafka_key(key))?;
-        *value = units::setting(key, value).map_err(ConfigError::BadValue)?;
-        check(def, value).map_err(ConfigError::BadValue)?;
+        *value = checked_value(def, key, value)?;
     }
 
     if let Some((written, meant)) = given.foreign.misspelt() {
@@ -324,22 +345,20 @@ fn check_kafka_settings(given: &mut RawConfig) -> Result<(), ConfigError> {
 
 /// Returns the node's id, if any of its three keys sets one. A negative id counts as none.
 fn configured_node_id(given: &RawConfig) -> Result<Option<i32>, ConfigError> {
-    let text = if let Some(own) = given.own.get("node.id") {
-        own.as_str()
-    } else if let Some(kafkas) = given.kafka.get("node.id").or(given.kafka.get("broker.id")) {
-        kafkas.trim()
-    } else {
-        return Ok(None);
-    };
+    // An unset variable in `--id "$ID"` must not make every node node 1.
+    if keys::NODE_ID.if_set(&given.own) == Some(None) {
+        return Err(ConfigError::BadValue(format!("{} is empty: set it to a number", keys::NODE_ID)));
+    }
 
-    let id = parse_node_id(text)?;
-    Ok(if id >= 0 { Some(id) } else { None })
+    let own = keys::NODE_ID.get(&given.own);
+    let id = own.or(broker::NODE_ID.if_set(&given.kafka)).or(broker::BROKER_ID.if_set(&given.kafka));
+    Ok(id.filter(|id| *id >= 0))
 }
 
 /// Passwords are read into the settings of their listener. These here are shown to clients.
 fn without_passwords(mut settings: Settings) -> Settings {
     for (key, value) in &mut settings {
-        if find_setting(key).is_some_and(|def| def.sensitive) {
+        if find_setting(key).is_some_and(ConfigDef::is_sensitive) {
             HIDDEN.clone_into(value);
         }
     }
@@ -348,7 +367,7 @@ fn without_passwords(mut settings: Settings) -> Settings {
 
 /// Returns the data directory, and a mounted volume that is not used.
 fn data_dir(given: &RawConfig) -> (PathBuf, Option<PathBuf>) {
-    let dir = PathBuf::from(given.own.get("node.dir").map_or("highwater-data", String::as_str));
+    let dir = PathBuf::from(keys::NODE_DIR.get(&given.own));
     let volume = given.own.get("node.volumes").and_then(|volumes| volumes::mounted(volumes));
     match volume {
         Some(volume) if !has_data(&dir) => (volume, None),
@@ -411,30 +430,30 @@ fn with_port(key: &str, address: &str, usual_port: u16) -> Result<String, Config
     }
 }
 
-fn parse_node_id(id: &str) -> Result<i32, ConfigError> {
-    id.parse().map_err(|_| ConfigError::BadValue(format!("node.id {id} is not a number")))
-}
-
 /// Returns this host's name.
 fn host_name() -> String {
     crate::base::platform::host_name().unwrap_or_else(|| "localhost".to_owned())
 }
 
 /// Rejects Kafka's nodes that are only a broker or only a controller.
-fn check_roles(roles: &str) -> Result<(), ConfigError> {
-    let roles: Vec<&str> = list_items(roles).collect();
-    match roles.as_slice() {
-        [role @ ("broker" | "controller")] => Err(ConfigError::BadValue(format!(
-            "process.roles {role}: every node is broker and controller. Remove process.roles and all nodes that are only controllers, and list all brokers in cluster.nodes"
-        ))),
+fn check_roles(roles: &[String]) -> Result<(), ConfigError> {
+    match roles {
+        [role] if ["broker", "controller"].contains(&role.to_lowercase().as_str()) => {
+            Err(ConfigError::BadValue(format!(
+                "process.roles {role}: every node is broker and controller. Remove process.roles and all nodes that are only controllers, and list all brokers in cluster.nodes"
+            )))
+        }
         _ => Ok(()),
     }
 }
 
 fn unknown_own_key(key: &str) -> ConfigError {
-    let is_kafkas = find(table::BROKER, key).is_some();
-    let suggestion =
-        if is_kafkas { Some(format!("{key} in the table [kafka]")) } else { nearest(key, KEYS.iter().copied()) };
+    let is_kafkas = table::BROKER.find(key).is_some();
+    let suggestion = if is_kafkas {
+        Some(format!("{key} in the table [kafka]"))
+    } else {
+        nearest(key, keys::all().map(|def| def.name))
+    };
     ConfigError::UnknownKey { key: key.to_owned(), suggestion }
 }
 
@@ -509,6 +528,15 @@ mod tests {
     fn a_bad_value_names_key_and_value() {
         let error = Config::resolve(kafka("num.partitions", "many")).expect_err("not a number").to_string();
         assert!(error.contains("num.partitions") && error.contains("many"), "{error}");
+
+        for (key, value, words) in
+            [("ssl.client.auth", "maybe", "none, requested, required"), ("log.format", "jsno", "text, json")]
+        {
+            let mut given = RawConfig::default();
+            given.define(key, value);
+            let error = Config::resolve(given).expect_err(value).to_string();
+            assert_eq!(error, format!("Invalid value {value} for configuration {key}: String must be one of: {words}"));
+        }
     }
 
     /// `-D log.retention.ms=7d` was rejected, although `topic create -c retention.ms=7d` works.

@@ -1,11 +1,14 @@
 //! The settings of a single listener: `listener.name.NAME.KEY` wins over `KEY`, and `listener.name.NAME.MECHANISM.KEY` over
 //! both.
 
+use std::borrow::Cow;
 use std::path::Path;
 
-use highwater_core::config::{ConfigDef, find, table};
+use highwater_core::config::declared::security::SASL_JAAS_CONFIG;
+use highwater_core::config::{ConfigDef, Setting, Value, Values, table};
 
-use super::raw::{default_of, list_items, non_blank};
+use super::raw::non_blank;
+use super::security::SaslMechanism;
 use super::{ConfigError, Password, RawConfig};
 
 /// How the settings of a single listener begin.
@@ -21,17 +24,19 @@ const OTHERS: &[&str] = &["connections.max.reauth.ms", "principal.builder.class"
 pub(super) struct OfListener<'a> {
     given: &'a RawConfig,
     prefix: String,
+    /// How the settings of one SASL mechanism begin, if the values are those for that mechanism.
+    mechanism: Option<String>,
 }
 
 /// Finds a broker setting, also under the name that it has for a single listener.
 pub(super) fn find_setting(key: &str) -> Option<&'static ConfigDef> {
-    if let Some(def) = find(table::BROKER, key) {
+    if let Some(def) = table::BROKER.find(key) {
         return Some(def);
     }
 
     let (_listener, rest) = key.strip_prefix(OF_LISTENER)?.split_once('.')?;
     let name = MECHANISMS.iter().find_map(|mechanism| rest.strip_prefix(mechanism)).unwrap_or(rest);
-    let def = find(table::BROKER, name)?;
+    let def = table::BROKER.find(name)?;
     let may_differ = def.name.starts_with("sasl.") || def.name.starts_with("ssl.") || OTHERS.contains(&def.name);
     may_differ.then_some(def)
 }
@@ -43,33 +48,42 @@ pub(super) fn listener_of(key: &str) -> Option<&str> {
 
 impl<'a> OfListener<'a> {
     pub(super) fn new(given: &'a RawConfig, listener: &str) -> Self {
-        Self { given, prefix: format!("{OF_LISTENER}{}.", listener.to_lowercase()) }
+        Self { given, prefix: format!("{OF_LISTENER}{}.", listener.to_lowercase()), mechanism: None }
     }
 
-    /// Returns a value, unless it is empty.
-    pub(super) fn get(&self, key: &str) -> Option<&'a str> {
+    /// Returns the settings for one SASL mechanism of the listener, which win over those for all mechanisms.
+    pub(super) fn for_mechanism(&self, mechanism: SaslMechanism) -> Self {
+        let mechanism = Some(format!("{}.", mechanism.name().to_lowercase()));
+        Self { given: self.given, prefix: self.prefix.clone(), mechanism }
+    }
+
+    /// Returns a value that is set for this listener alone.
+    pub(super) fn own<T: Value>(&self, setting: Setting<T>) -> Option<T> {
+        setting.parse(self.given.setting(&format!("{}{setting}", self.prefix))?)
+    }
+
+    /// Whether a setting is set for this listener alone.
+    pub(super) fn has_own(&self, name: &str) -> bool {
+        self.given.setting(&format!("{}{name}", self.prefix)).is_some()
+    }
+
+    /// Returns a secret, which may be in a file.
+    pub(super) fn secret(&self, setting: Setting<Option<String>>) -> Result<Option<Password>, ConfigError> {
+        if let Some(mechanism) = &self.mechanism
+            && let Some(secret) = self.secret_named(&format!("{mechanism}{setting}"))?
+        {
+            return Ok(Some(secret));
+        }
+        self.secret_named(setting.name())
+    }
+
+    /// Returns the text that has this name for the listener, or else for all listeners. An empty one counts as not set.
+    fn text_named(&self, key: &str) -> Option<&'a str> {
         let own = self.given.kafka.get(&format!("{}{key}", self.prefix));
         non_blank(own.or(self.given.kafka.get(key))?)
     }
 
-    /// Returns a value that is set for this listener alone.
-    pub(super) fn own(&self, key: &str) -> Option<&'a str> {
-        self.given.setting(&format!("{}{key}", self.prefix))
-    }
-
-    /// Returns the value that is set for one SASL mechanism of the listener, or else the one for all mechanisms.
-    pub(super) fn for_mechanism(&self, mechanism: &str, key: &str) -> Option<&'a str> {
-        self.get(&format!("{}.{key}", mechanism.to_lowercase())).or_else(|| self.get(key))
-    }
-
-    /// Returns the items of a list, by default those of Kafka.
-    pub(super) fn list(&self, key: &str) -> Vec<String> {
-        let value = self.get(key).unwrap_or(default_of(key));
-        list_items(value).map(str::to_owned).collect()
-    }
-
-    /// Returns a secret, which may be in a file.
-    pub(super) fn secret(&self, key: &str) -> Result<Option<Password>, ConfigError> {
+    fn secret_named(&self, key: &str) -> Result<Option<Password>, ConfigError> {
         for key in [format!("{}{key}", self.prefix), key.to_owned()] {
             if let Some(reason) = self.given.unresolved_passwords.get(&key) {
                 return Err(ConfigError::BadValue(reason.clone()));
@@ -80,7 +94,7 @@ impl<'a> OfListener<'a> {
             if let Some(file) = self.given.secret_files.get(&key) {
                 let secret = read_secret(file)?;
                 // A password in a file is taken as it is. A login configuration is written like the setting.
-                if !key.ends_with("sasl.jaas.config") {
+                if !key.ends_with(SASL_JAAS_CONFIG.name()) {
                     return Ok(Some(secret));
                 }
                 let text = self.given.providers.resolve(&key, secret.text()).map_err(ConfigError::BadValue)?;
@@ -88,6 +102,14 @@ impl<'a> OfListener<'a> {
             }
         }
         Ok(None)
+    }
+}
+
+impl Values for OfListener<'_> {
+    fn text(&self, definition: &ConfigDef) -> Option<Cow<'_, str>> {
+        let name = definition.name;
+        let of_mechanism = self.mechanism.as_ref().and_then(|mechanism| self.text_named(&format!("{mechanism}{name}")));
+        of_mechanism.or_else(|| self.text_named(name)).map(Cow::from)
     }
 }
 
@@ -99,6 +121,8 @@ pub(super) fn read_secret(file: &Path) -> Result<Password, ConfigError> {
 
 #[cfg(test)]
 mod tests {
+    use highwater_core::config::declared::security::*;
+
     use super::*;
 
     #[test]
@@ -107,9 +131,9 @@ mod tests {
         for (key, value) in [("ssl.client.auth", "none"), ("listener.name.out-side.ssl.client.auth", "required")] {
             given.kafka.insert(key.to_owned(), value.to_owned());
         }
-        assert_eq!(OfListener::new(&given, "OUT-SIDE").get("ssl.client.auth"), Some("required"));
-        assert_eq!(OfListener::new(&given, "INSIDE").get("ssl.client.auth"), Some("none"));
-        assert_eq!(OfListener::new(&given, "INSIDE").list("ssl.enabled.protocols"), ["TLSv1.2", "TLSv1.3"]);
+        assert_eq!(SSL_CLIENT_AUTH.get(&OfListener::new(&given, "OUT-SIDE")), ClientAuth::Required);
+        assert_eq!(SSL_CLIENT_AUTH.if_set(&OfListener::new(&given, "INSIDE")), Some(ClientAuth::None));
+        assert_eq!(SSL_ENABLED_PROTOCOLS.get(&OfListener::new(&given, "INSIDE")), ["TLSv1.2", "TLSv1.3"]);
     }
 
     #[test]
@@ -119,10 +143,10 @@ mod tests {
         std::fs::write(&file, "\u{feff}s3cret\r\n").expect("writes");
         let mut given = RawConfig::default();
         given.secret_files.insert("ssl.key.password".to_owned(), file);
-        let found = OfListener::new(&given, "A").secret("ssl.key.password").expect("reads").expect("is set");
+        let found = OfListener::new(&given, "A").secret(SSL_KEY_PASSWORD).expect("reads").expect("is set");
         assert_eq!((found.text(), format!("{found:?}").as_str()), ("s3cret", "(hidden)"));
         given.secret_files.insert("ssl.key.password".to_owned(), dir.path().join("none"));
-        let error = OfListener::new(&given, "A").secret("ssl.key.password").expect_err("no file").to_string();
+        let error = OfListener::new(&given, "A").secret(SSL_KEY_PASSWORD).expect_err("no file").to_string();
         assert!(error.contains("cannot read") && error.contains("none"), "{error}");
     }
 

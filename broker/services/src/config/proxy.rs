@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::raw::list_items;
-use super::{ConfigError, KafkaListener, RawConfig};
+use super::{ConfigError, KafkaListener, RawConfig, keys};
 
-pub(super) const LISTENERS: &str = "proxy.listeners";
-pub(super) const ADDRESSES: &str = "proxy.addresses";
+pub(super) const LISTENERS: &str = keys::PROXY_LISTENERS.name();
+pub(super) const ADDRESSES: &str = keys::PROXY_ADDRESSES.name();
 /// The most entries of `proxy.addresses`.
 const MAX_RANGES: usize = 1000;
 

@@ -3,12 +3,12 @@
 
 use std::net::IpAddr;
 
-use super::{ConfigError, PemSource, RawConfig};
+use super::{ConfigError, PemSource, RawConfig, keys};
 
-pub const ALLOW: &str = "push.allow";
-pub const MIRROR_ALLOW: &str = "mirror.allow";
-pub const MIRROR_IAM_HOSTS: &str = "mirror.iam.hosts";
-pub(super) const CA_FILE: &str = "push.ca.file";
+pub const ALLOW: &str = keys::PUSH_ALLOW.name();
+pub const MIRROR_ALLOW: &str = keys::MIRROR_ALLOW.name();
+pub const MIRROR_IAM_HOSTS: &str = keys::MIRROR_IAM_HOSTS.name();
+pub(super) const CA_FILE: &str = keys::PUSH_CA_FILE.name();
 
 /// What `dev` adds to both lists.
 const LOOPBACK: &str = "127.0.0.0/8:*,[::1]:*";

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
-use highwater_core::config::{Settings, find, table};
+pub(super) use highwater_core::config::list_items;
+use highwater_core::config::{Settings, table};
 
-use super::{ConfigError, KEYS, KafkaOnlySettings};
+use super::{ConfigError, KafkaOnlySettings, keys};
 
 /// Kafka's settings that mean the same as one of our own keys.
 const ALIASES: &[(&str, &str)] = &[
@@ -25,7 +26,7 @@ const ALIASES: &[(&str, &str)] = &[
 #[derive(Clone, Default)]
 pub struct RawConfig {
     /// Highwater's own keys.
-    pub own: BTreeMap<String, String>,
+    pub own: Settings,
     /// Kafka's settings.
     pub kafka: Settings,
     /// Files that contain the value of one of Kafka's settings: a password.
@@ -83,29 +84,9 @@ impl RawConfig {
         non_blank(self.kafka.get(key)?)
     }
 
-    /// Returns the value of one of Kafka's settings, or else its default.
-    pub(super) fn setting_or_default(&self, key: &str) -> &str {
-        self.kafka.get(key).map_or(default_of(key), String::as_str).trim()
-    }
-
-    /// Returns such a value as a number, or -1 if it is none.
-    pub(super) fn setting_number(&self, key: &str) -> i64 {
-        self.setting_or_default(key).parse().unwrap_or(-1)
-    }
-
-    /// Returns such a number as a limit. A negative one is no limit.
-    pub(super) fn limit_usize(&self, key: &str) -> usize {
-        usize::try_from(self.setting_number(key)).unwrap_or(usize::MAX)
-    }
-
-    /// Like [`Self::limit_usize`].
-    pub(super) fn limit_u64(&self, key: &str) -> u64 {
-        u64::try_from(self.setting_number(key)).unwrap_or(u64::MAX)
-    }
-
     /// Sets one of our own keys, or one of Kafka's settings.
     pub fn define(&mut self, key: &str, value: &str) {
-        let is_own = KEYS.contains(&key) && find(table::BROKER, key).is_none();
+        let is_own = keys::find(key).is_some() && table::BROKER.find(key).is_none();
         let keys = if is_own { &mut self.own } else { &mut self.kafka };
         keys.insert(key.to_owned(), value.to_owned());
     }
@@ -136,16 +117,6 @@ impl RawConfig {
         self.foreign.extend(other.foreign);
         self
     }
-}
-
-/// Returns the default of one of Kafka's settings, or an empty text if it has none.
-pub(super) fn default_of(key: &str) -> &'static str {
-    find(table::BROKER, key).and_then(|def| def.default).unwrap_or_default()
-}
-
-/// Splits a list at its commas, and returns the trimmed items that are not empty.
-pub(super) fn list_items(list: &str) -> impl DoubleEndedIterator<Item = &str> {
-    list.split(',').filter_map(non_blank)
 }
 
 /// Trims a value. Returns `None` if nothing is left.

@@ -4,29 +4,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use highwater_core::config::declared::security::*;
+use highwater_core::config::{ConfigDef, Values};
 use highwater_text::jaas::{LoginModule, parse_modules, parse_section};
 use highwater_text::providers::has_placeholder;
 
 use super::of_listener::OfListener;
-use super::raw::list_items;
 use super::tokens::{TokenSettings, tokens};
 use super::{ConfigError, KafkaListener, RawConfig};
 
 /// How the names of Apache Kafka's own classes begin. Highwater does the same without them.
 const KAFKAS_CLASSES: &[&str] = &["org.apache.kafka.", "kafka.security."];
 /// Settings that name a class for logins, or for the names of clients.
-const LOGIN_CLASSES: &[&str] = &[
-    "principal.builder.class",
-    "sasl.client.callback.handler.class",
-    "sasl.login.callback.handler.class",
-    "sasl.login.class",
-    "sasl.server.callback.handler.class",
+const LOGIN_CLASSES: [&ConfigDef; 5] = [
+    PRINCIPAL_BUILDER_CLASS.definition(),
+    SASL_CLIENT_CALLBACK_HANDLER_CLASS.definition(),
+    SASL_LOGIN_CALLBACK_HANDLER_CLASS.definition(),
+    SASL_LOGIN_CLASS.definition(),
+    SASL_SERVER_CALLBACK_HANDLER_CLASS.definition(),
 ];
 const PLAIN_MODULE: &str = "PlainLoginModule";
 /// Options of that module that define users.
 const USER: &str = "user_";
-/// Whether clients and nodes without TLS, a login or a right are rejected.
-pub(super) const ENFORCE: &str = "security.enforce";
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// A text that is never shown.
@@ -104,8 +103,8 @@ pub struct LoginSettings {
 
 impl SecuritySettings {
     pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
-        let authorizer = given.setting("authorizer.class.name");
-        if let Some(class) = authorizer
+        let authorizer = AUTHORIZER_CLASS_NAME.get(&given.kafka);
+        if let Some(class) = &authorizer
             && !is_kafkas(class)
         {
             return Err(ConfigError::BadValue(format!(
@@ -115,7 +114,7 @@ impl SecuritySettings {
         }
 
         let mut super_users = BTreeSet::new();
-        for user in given.setting("super.users").unwrap_or_default().split(';').map(str::trim) {
+        for user in SUPER_USERS.get(&given.kafka).split(';').map(str::trim) {
             if !user.is_empty() {
                 super_users.insert(super_user(user)?);
             }
@@ -123,14 +122,12 @@ impl SecuritySettings {
         let (admin, first_users) = given.first_users()?;
         super_users.extend(admin.map(|name| format!("User:{name}")));
 
-        let enforces = given.setting(ENFORCE).unwrap_or_default();
-        let allows_everyone = given.setting("allow.everyone.if.no.acl.found").unwrap_or_default();
         Ok(Self {
             has_acls: authorizer.is_some() || given.own.contains_key("tls.dir"),
-            reports_only: enforces.eq_ignore_ascii_case("false"),
+            reports_only: !SECURITY_ENFORCE.get(&given.kafka),
             super_users,
             first_users,
-            allows_without_rules: allows_everyone.eq_ignore_ascii_case("true"),
+            allows_without_rules: ALLOW_EVERYONE_IF_NO_ACL_FOUND.get(&given.kafka),
         })
     }
 
@@ -167,8 +164,8 @@ fn super_user(text: &str) -> Result<String, ConfigError> {
 pub(super) fn login(given: &RawConfig, listener: &str, is_tls: bool) -> Result<LoginSettings, ConfigError> {
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener}: {reason}"));
     let settings = OfListener::new(given, listener);
-    let mechanisms = match settings.get("sasl.enabled.mechanisms") {
-        Some(names) => list_items(names).map(mechanism).collect::<Result<Vec<_>, _>>().map_err(wrong)?,
+    let mechanisms = match SASL_ENABLED_MECHANISMS.if_set(&settings) {
+        Some(names) => names.iter().map(|name| mechanism(name)).collect::<Result<Vec<_>, _>>().map_err(wrong)?,
         // A password that is readable on the network has to be asked for, and tokens need further settings.
         None if is_tls => vec![SaslMechanism::ScramSha512, SaslMechanism::ScramSha256, SaslMechanism::Plain],
         None => vec![SaslMechanism::ScramSha512, SaslMechanism::ScramSha256],
@@ -198,12 +195,10 @@ pub(super) fn login_of_node(given: &RawConfig, listener: &str) -> Result<LoginSe
 
 /// Returns after which time a client has to log in again, if ever.
 fn session_time(settings: &OfListener<'_>, mechanism: SaslMechanism) -> Result<Option<Duration>, String> {
-    const KEY: &str = "connections.max.reauth.ms";
-    let value = settings.for_mechanism(mechanism.name(), KEY).unwrap_or("0");
-    match value.parse() {
-        Ok(0) => Ok(None),
-        Ok(ms) => Ok(Some(Duration::from_millis(ms))),
-        Err(_) => Err(format!("{KEY} {value} is not a number of milliseconds")),
+    match CONNECTIONS_MAX_REAUTH_MS.get(&settings.for_mechanism(mechanism)) {
+        0 => Ok(None),
+        ms @ 1.. => Ok(Some(Duration::from_millis(ms.unsigned_abs()))),
+        ms => Err(format!("{CONNECTIONS_MAX_REAUTH_MS} {ms} is not a number of milliseconds")),
     }
 }
 
@@ -218,10 +213,15 @@ fn mechanism(name: &str) -> Result<SaslMechanism, String> {
 
 /// Rejects classes that would have to be loaded. Kafka's own do what Highwater does.
 fn check_classes(settings: &OfListener<'_>, mechanisms: &[SaslMechanism]) -> Result<(), String> {
-    for key in LOGIN_CLASSES {
-        let mut classes = mechanisms.iter().filter_map(|mechanism| settings.for_mechanism(mechanism.name(), key));
-        if let Some(class) = classes.find(|class| !is_kafkas(class)) {
-            return Err(format!("{key} {class} cannot be loaded, because there is no JVM here; remove it"));
+    for &mechanism in mechanisms {
+        let settings = settings.for_mechanism(mechanism);
+        for setting in LOGIN_CLASSES {
+            if let Some(class) = settings.text(setting)
+                && !is_kafkas(&class)
+            {
+                let name = setting.name;
+                return Err(format!("{name} {class} cannot be loaded, because there is no JVM here; remove it"));
+            }
         }
     }
     Ok(())
@@ -237,14 +237,10 @@ pub(super) fn login_modules(
     listener: &str,
     mechanism: SaslMechanism,
 ) -> Result<Vec<LoginModule>, ConfigError> {
-    const KEY: &str = "sasl.jaas.config";
+    const KEY: &str = SASL_JAAS_CONFIG.name();
     let wrong = |what: &str, reason: String| ConfigError::BadValue(format!("listener {listener}: {what}: {reason}"));
-    let settings = OfListener::new(given, listener);
-    let mut text = settings.secret(&format!("{}.{KEY}", mechanism.name().to_lowercase()))?;
-    if text.is_none() {
-        text = settings.secret(KEY)?;
-    }
-    if let Some(text) = text {
+    let settings = OfListener::new(given, listener).for_mechanism(mechanism);
+    if let Some(text) = settings.secret(SASL_JAAS_CONFIG)? {
         return parse_modules(text.text()).map_err(|reason| wrong(KEY, reason));
     }
 

@@ -5,18 +5,11 @@ use std::time::Duration;
 
 use highwater_common::sso::{Url, secure_url};
 
+use super::keys::{
+    SSO_CLIENT_ID, SSO_CLIENT_SECRET_FILE, SSO_DEVICE_CLIENT_ID, SSO_GROUPS_CLAIM, SSO_ISSUER, SSO_PROMPT,
+    SSO_RENEWAL_MS, SSO_SCOPES, SSO_SESSION_MS, SSO_URL,
+};
 use super::{ConfigError, KafkaListener, RawConfig, TokenSettings};
-
-pub(super) const GROUPS_CLAIM: &str = "sso.groups.claim";
-pub(super) const ISSUER: &str = "sso.issuer";
-pub(super) const CLIENT_ID: &str = "sso.client.id";
-pub(super) const CLIENT_SECRET_FILE: &str = "sso.client.secret.file";
-pub(super) const DEVICE_CLIENT_ID: &str = "sso.device.client.id";
-pub(super) const PROMPT: &str = "sso.prompt";
-pub(super) const RENEWAL_MS: &str = "sso.renewal.ms";
-pub(super) const SCOPES: &str = "sso.scopes";
-pub(super) const SESSION_MS: &str = "sso.session.ms";
-pub(super) const URL: &str = "sso.url";
 
 /// What the node takes from the identity provider of its people.
 #[derive(Clone, Debug)]
@@ -51,24 +44,24 @@ impl SsoSettings {
         let is_given = |key: &&String| key.starts_with("sso.") && given.own_value(key).is_some();
         let Some(key) = given.own.keys().find(is_given) else { return Ok(None) };
 
-        let tokens = provider(key, given.own_value(ISSUER), listeners).map_err(ConfigError::BadValue)?;
-        let groups_claim = given.own_value(GROUPS_CLAIM).map(str::to_owned);
+        let tokens = provider(key, SSO_ISSUER.get(&given.own).as_deref(), listeners).map_err(ConfigError::BadValue)?;
+        let groups_claim = SSO_GROUPS_CLAIM.get(&given.own);
         let client = SsoClient::read(given).map_err(ConfigError::BadValue)?;
         let settings = Self { tokens, groups_claim, client };
         if settings.client.is_some() {
             secure_url(settings.issuer())
-                .map_err(|why| ConfigError::BadValue(format!("{CLIENT_ID} needs another issuer: {why}")))?;
+                .map_err(|why| ConfigError::BadValue(format!("{SSO_CLIENT_ID} needs another issuer: {why}")))?;
         }
 
         // The HTTP port lets nobody in whom the listeners would ask for a certificate.
         let trusts_provider = |listener: &&KafkaListener| {
             tokens_of(listener).is_some_and(|tokens| tokens.issuer == settings.tokens.issuer)
         };
-        if given.own_value(URL).is_some()
+        if SSO_URL.get(&given.own).is_some()
             && listeners.iter().filter(trusts_provider).all(KafkaListener::needs_certificate)
         {
             return Err(ConfigError::BadValue(format!(
-                "{URL} needs a listener that accepts tokens without ssl.client.auth=required"
+                "{SSO_URL} needs a listener that accepts tokens without ssl.client.auth=required"
             )));
         }
         Ok(Some(settings))
@@ -81,28 +74,34 @@ impl SsoSettings {
 
 impl SsoClient {
     fn read(given: &RawConfig) -> Result<Option<Self>, String> {
-        let Some(id) = given.own_value(CLIENT_ID) else {
-            let mut dependent =
-                [CLIENT_SECRET_FILE, DEVICE_CLIENT_ID, PROMPT, RENEWAL_MS, SCOPES, SESSION_MS, URL].into_iter();
-            return match dependent.find(|key| given.own_value(key).is_some()) {
-                Some(key) => {
-                    Err(format!("{key} is set, but not {CLIENT_ID}, the name of this cluster at the identity provider"))
-                }
+        let own = &given.own;
+        let Some(id) = SSO_CLIENT_ID.get(own) else {
+            let dependent = [
+                SSO_CLIENT_SECRET_FILE.name(),
+                SSO_DEVICE_CLIENT_ID.name(),
+                SSO_PROMPT.name(),
+                SSO_RENEWAL_MS.name(),
+                SSO_SCOPES.name(),
+                SSO_SESSION_MS.name(),
+                SSO_URL.name(),
+            ];
+            return match dependent.into_iter().find(|key| given.own_value(key).is_some()) {
+                Some(key) => Err(format!(
+                    "{key} is set, but not {SSO_CLIENT_ID}, the name of this cluster at the identity provider"
+                )),
                 None => Ok(None),
             };
         };
+        let renewal_time = Duration::from_millis(SSO_RENEWAL_MS.unsigned(own));
         let client = Self {
-            id: id.to_owned(),
-            secret_file: given.own_value(CLIENT_SECRET_FILE).map(PathBuf::from),
-            device_id: given.own_value(DEVICE_CLIENT_ID).unwrap_or(id).to_owned(),
-            scopes: scopes(given.own_value(SCOPES).unwrap_or("profile,email")),
-            prompt: given.own_value(PROMPT).map(str::to_owned),
-            url: given.own_value(URL).map(public_url).transpose()?,
-            session_time: given.own_value(SESSION_MS).map(|text| time(SESSION_MS, text)).transpose()?,
-            renewal_time: match given.own_value(RENEWAL_MS).unwrap_or("300000") {
-                "0" => None,
-                text => Some(time(RENEWAL_MS, text)?),
-            },
+            secret_file: SSO_CLIENT_SECRET_FILE.get(own).map(PathBuf::from),
+            device_id: SSO_DEVICE_CLIENT_ID.get(own).unwrap_or_else(|| id.clone()),
+            id,
+            scopes: scopes(given.own_value(SSO_SCOPES.name()).unwrap_or(&SSO_SCOPES.default())),
+            prompt: SSO_PROMPT.get(own),
+            url: SSO_URL.get(own).as_deref().map(public_url).transpose()?,
+            session_time: SSO_SESSION_MS.get(own).map(|ms| Duration::from_millis(ms.unsigned_abs())),
+            renewal_time: if renewal_time.is_zero() { None } else { Some(renewal_time) },
         };
         client.secret()?;
         Ok(Some(client))
@@ -112,7 +111,7 @@ impl SsoClient {
     pub fn secret(&self) -> Result<Option<String>, String> {
         let Some(path) = &self.secret_file else { return Ok(None) };
         let secret = highwater_text::file::read_secret(path);
-        secret.map(Some).map_err(|error| format!("cannot read {CLIENT_SECRET_FILE} {}: {error}", path.display()))
+        secret.map(Some).map_err(|error| format!("cannot read {SSO_CLIENT_SECRET_FILE} {}: {error}", path.display()))
     }
 }
 
@@ -123,18 +122,11 @@ fn scopes(list: &str) -> Vec<String> {
 }
 
 fn public_url(text: &str) -> Result<Url, String> {
-    let url = secure_url(text).map_err(|why| format!("{URL}: {why}"))?;
+    let url = secure_url(text).map_err(|why| format!("{SSO_URL}: {why}"))?;
     if url.query().is_some() || url.fragment().is_some() || url.path().split('/').any(|part| part == "console") {
-        return Err(format!("{URL} {text}: write only what comes before /console, as in https://kafka.example"));
+        return Err(format!("{SSO_URL} {text}: write only what comes before /console, as in https://kafka.example"));
     }
     Ok(url)
-}
-
-fn time(key: &str, text: &str) -> Result<Duration, String> {
-    match text.parse() {
-        Ok(ms @ 1000..=43_200_000) => Ok(Duration::from_millis(ms)),
-        _ => Err(format!("{key} {text}: write 1000 to 43200000, which is 12 hours")),
-    }
 }
 
 fn tokens_of(listener: &KafkaListener) -> Option<&TokenSettings> {
@@ -155,10 +147,10 @@ fn provider(key: &str, issuer: Option<&str>, listeners: &[KafkaListener]) -> Res
         let named = trusted.into_iter().find(|tokens| tokens.issuer.as_deref() == Some(issuer));
         return named
             .cloned()
-            .ok_or_else(|| format!("{ISSUER} {issuer}: write the sasl.oauthbearer.expected.issuer of a listener"));
+            .ok_or_else(|| format!("{SSO_ISSUER} {issuer}: write the sasl.oauthbearer.expected.issuer of a listener"));
     }
     if trusted.iter().any(|tokens| tokens.issuer != trusted[0].issuer) {
-        return Err(format!("the listeners trust several issuers: set {ISSUER} to the one that {key} is for"));
+        return Err(format!("the listeners trust several issuers: set {SSO_ISSUER} to the one that {key} is for"));
     }
     Ok(trusted[0].clone())
 }
@@ -182,7 +174,7 @@ mod tests {
             ("sso.client.id", "", "but not sso.client.id"),
             ("sso.url", "http://kafka.example", "https://"),
             ("sso.url", "https://kafka.example/console/", "before /console"),
-            ("sso.session.ms", "1h", "write 1000 to"),
+            ("sso.session.ms", "13h", "between 1000 and 43200000"),
             ("sso.client.secret.file", "/no/such/file", "cannot read"),
             ("sso.issuer", "https://other.example", "of a listener"),
             ("sasl.oauthbearer.expected.issuer", "http://id.example", "needs another issuer"),

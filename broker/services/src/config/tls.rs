@@ -5,17 +5,18 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use highwater_core::config::declared::security::*;
 use highwater_keystore::Passwords;
 
 use super::name_rules::NameRules;
 use super::of_listener::OfListener;
-use super::{ConfigError, Password, RawConfig, listeners};
+use super::{ConfigError, Password, RawConfig, keys, listeners};
 
 /// Our own key for a directory with certificates.
-const DIRECTORY: &str = "tls.dir";
+const DIRECTORY: &str = keys::TLS_DIR.name();
 /// Kafka's settings that count with it, for all its ports together.
 pub(super) const OF_DIRECTORY: [&str; 3] =
-    ["ssl.cipher.suites", "ssl.enabled.protocols", "ssl.principal.mapping.rules"];
+    [SSL_CIPHER_SUITES.name(), SSL_ENABLED_PROTOCOLS.name(), SSL_PRINCIPAL_MAPPING_RULES.name()];
 
 /// The TLS settings of a listener, or of the port for other nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,14 +47,6 @@ impl StorePasswords {
     pub(crate) fn text(&self) -> Passwords<'_> {
         Passwords { store: self.store.as_ref().map(Password::text), key: self.key.as_ref().map(Password::text) }
     }
-}
-
-/// Whether clients present a certificate: `ssl.client.auth`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ClientAuth {
-    None,
-    Requested,
-    Required,
 }
 
 /// Where certificates or a key are.
@@ -117,13 +110,13 @@ pub(super) fn for_peers(given: &RawConfig) -> Result<Option<TlsSettings>, Config
 pub(super) fn authorities(given: &RawConfig, listener: &str) -> Result<Option<PemSource>, ConfigError> {
     let settings = OfListener::new(given, listener);
     let has_own_file =
-        settings.own("ssl.truststore.location").is_some() && settings.own("ssl.truststore.certificates").is_none();
-    if let Some(text) = settings.secret("ssl.truststore.certificates")?
+        settings.has_own(SSL_TRUSTSTORE_LOCATION.name()) && !settings.has_own(SSL_TRUSTSTORE_CERTIFICATES.name());
+    if let Some(text) = settings.secret(SSL_TRUSTSTORE_CERTIFICATES)?
         && !has_own_file
     {
         return Ok(Some(PemSource::Inline(text.text().to_owned())));
     }
-    let file = settings.get("ssl.truststore.location").or_else(|| given.own.get(DIRECTORY).map(String::as_str));
+    let file = SSL_TRUSTSTORE_LOCATION.get(&settings).or_else(|| keys::TLS_DIR.if_set(&given.own));
     Ok(file.map(|path| PemSource::File(PathBuf::from(path), "ca.crt")))
 }
 
@@ -132,16 +125,17 @@ pub(super) fn authorities(given: &RawConfig, listener: &str) -> Result<Option<Pe
 pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -> Result<TlsSettings, ConfigError> {
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener} speaks TLS: {reason}"));
     let settings = OfListener::new(given, listener);
-    if let Some(class) = settings.get("ssl.engine.factory.class") {
+    if let Some(class) = SSL_ENGINE_FACTORY_CLASS.get(&settings) {
         return Err(wrong(format!(
             "ssl.engine.factory.class {class} cannot be loaded, there is no JVM here; remove it"
         )));
     }
 
     let dir = given.own.get(DIRECTORY);
-    let key_store = settings.get("ssl.keystore.location").or(dir.map(String::as_str));
-    let certificate = inline_or_file(settings.secret("ssl.keystore.certificate.chain")?, key_store, "tls.crt");
-    let key = inline_or_file(settings.secret("ssl.keystore.key")?, key_store, "tls.key");
+    let key_store = SSL_KEYSTORE_LOCATION.get(&settings).or(dir.cloned());
+    let key_store = key_store.as_deref();
+    let certificate = inline_or_file(settings.secret(SSL_KEYSTORE_CERTIFICATE_CHAIN)?, key_store, "tls.crt");
+    let key = inline_or_file(settings.secret(SSL_KEYSTORE_KEY)?, key_store, "tls.key");
     let Some((certificate, key)) = certificate.zip(key) else {
         return Err(wrong(
             "set ssl.keystore.location to a PEM file or PKCS#12 key store with key and certificates, or to a directory that \
@@ -151,23 +145,18 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
     };
 
     let authorities = authorities(given, listener)?;
-    let client_auth = if has_login { settings.own("ssl.client.auth") } else { settings.get("ssl.client.auth") };
-    let client_auth = match client_auth.map(|value| value.to_lowercase()).as_deref() {
-        None if dir.is_some() => ClientAuth::Requested,
-        None | Some("none") => ClientAuth::None,
-        Some("requested") => ClientAuth::Requested,
-        Some("required") => ClientAuth::Required,
-        Some(other) => return Err(wrong(format!("ssl.client.auth {other} is not none, requested or required"))),
-    };
+    let client_auth = if has_login { settings.own(SSL_CLIENT_AUTH) } else { SSL_CLIENT_AUTH.if_set(&settings) };
+    let default = if dir.is_some() { ClientAuth::Requested } else { ClientAuth::None };
+    let client_auth = client_auth.unwrap_or(default);
     if client_auth != ClientAuth::None && authorities.is_none() {
         let reason = "ssl.client.auth needs ssl.truststore.location: a PEM file with the CAs of your clients";
         return Err(wrong(reason.to_owned()));
     }
 
     let passwords =
-        StorePasswords { store: settings.secret("ssl.keystore.password")?, key: settings.secret("ssl.key.password")? };
-    let trust_passwords = StorePasswords { store: settings.secret("ssl.truststore.password")?, key: None };
-    let name_rules = settings.get("ssl.principal.mapping.rules").unwrap_or("DEFAULT");
+        StorePasswords { store: settings.secret(SSL_KEYSTORE_PASSWORD)?, key: settings.secret(SSL_KEY_PASSWORD)? };
+    let trust_passwords = StorePasswords { store: settings.secret(SSL_TRUSTSTORE_PASSWORD)?, key: None };
+    let name_rules = SSL_PRINCIPAL_MAPPING_RULES.get(&settings);
     Ok(TlsSettings {
         certificate,
         key,
@@ -175,9 +164,9 @@ pub(super) fn for_listener(given: &RawConfig, listener: &str, has_login: bool) -
         authorities,
         trust_passwords,
         client_auth,
-        name_rules: NameRules::parse(name_rules).map_err(wrong)?,
-        protocols: settings.list("ssl.enabled.protocols"),
-        cipher_suites: settings.list("ssl.cipher.suites"),
+        name_rules: NameRules::parse(&name_rules).map_err(wrong)?,
+        protocols: SSL_ENABLED_PROTOCOLS.get(&settings),
+        cipher_suites: SSL_CIPHER_SUITES.get(&settings),
     })
 }
 
@@ -243,7 +232,6 @@ mod tests {
         let store = ("ssl.keystore.location", "/all.pem");
         for (kafka, reason) in [
             (&[][..], "set ssl.keystore.location"),
-            (&[store, ("ssl.client.auth", "maybe")], "ssl.client.auth maybe is not none, requested or required"),
             (&[store, ("ssl.client.auth", "required")], "ssl.client.auth needs ssl.truststore.location"),
             (&[store, ("ssl.engine.factory.class", "a.B")], "ssl.engine.factory.class a.B cannot be loaded"),
         ] {

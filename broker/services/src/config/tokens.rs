@@ -4,18 +4,19 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use highwater_core::config::declared::security::*;
+use highwater_core::config::{Setting, Value};
 use hyper::Uri;
 
 use super::of_listener::OfListener;
-use super::raw::{default_of, list_items};
 use super::security::{SaslMechanism, is_kafkas, login_modules};
 use super::tls::{self, PemSource, StorePasswords};
 use super::{ConfigError, RawConfig};
 
-const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
-const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
-const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
-const VALIDATOR: &str = "sasl.oauthbearer.jwt.validator.class";
+const KEYS: Setting<Option<String>> = SASL_OAUTHBEARER_JWKS_ENDPOINT_URL;
+const ISSUER: Setting<Option<String>> = SASL_OAUTHBEARER_EXPECTED_ISSUER;
+const AUDIENCE: Setting<Vec<String>> = SASL_OAUTHBEARER_EXPECTED_AUDIENCE;
+const VALIDATOR: Setting<String> = SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS;
 
 /// How a listener checks tokens.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,43 +75,26 @@ impl KeySource {
     }
 }
 
-/// The settings that apply to logins with tokens at a listener.
-struct OfTokens<'a>(OfListener<'a>);
+/// Reads a number that must not be negative. That is checked only on a listener that accepts tokens.
+fn not_negative<T: Value + Into<i64>>(setting: Setting<T>, settings: &OfListener<'_>) -> Result<u64, String> {
+    let number: i64 = setting.get(settings).into();
+    u64::try_from(number).map_err(|_| format!("{setting} {number} is not a number from 0"))
+}
 
-impl<'a> OfTokens<'a> {
-    fn get(&self, key: &str) -> Option<&'a str> {
-        self.0.for_mechanism(SaslMechanism::OauthBearer.name(), key)
-    }
-
-    fn or_default(&self, key: &str) -> &'a str {
-        self.get(key).unwrap_or(default_of(key))
-    }
-
-    fn is_true(&self, key: &str) -> bool {
-        self.or_default(key).eq_ignore_ascii_case("true")
-    }
-
-    fn number(&self, key: &str) -> Result<u64, String> {
-        let value = self.or_default(key);
-        value.parse().map_err(|_| format!("{key} {value} is not a number from 0"))
-    }
-
-    /// Reads a number of milliseconds. 0 counts as 1.
-    fn interval(&self, key: &str) -> Result<Duration, String> {
-        Ok(Duration::from_millis(self.number(key)?.max(1)))
-    }
+/// Reads a number of milliseconds. 0 counts as 1.
+fn interval(setting: Setting<i64>, settings: &OfListener<'_>) -> Result<Duration, String> {
+    Ok(Duration::from_millis(not_negative(setting, settings)?.max(1)))
 }
 
 /// Reads how a listener checks tokens.
 pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings, ConfigError> {
     let wrong = |reason: String| ConfigError::BadValue(format!("listener {listener}: {reason}"));
-    let settings = OfTokens(OfListener::new(given, listener));
-    if let Some(class) = settings.get(VALIDATOR)
-        && !is_kafkas(class)
-    {
+    let settings = OfListener::new(given, listener).for_mechanism(SaslMechanism::OauthBearer);
+    let class = VALIDATOR.get(&settings);
+    if !is_kafkas(&class) {
         return Err(wrong(format!("{VALIDATOR} {class} cannot be loaded, because there is no JVM here; remove it")));
     }
-    let Some(keys) = settings.get(KEYS) else {
+    let Some(keys) = KEYS.get(&settings) else {
         let mechanism = SaslMechanism::OauthBearer.name();
         return Err(wrong(format!(
             "{mechanism} needs {KEYS}, where your identity provider publishes its keys: without them, clients could write tokens \
@@ -118,23 +102,23 @@ pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings,
         )));
     };
 
-    let issuer = settings.get(ISSUER).map(str::to_owned);
-    if issuer.is_none() && !settings.is_true("sasl.oauthbearer.allow.unverified.issuer") {
+    let issuer = ISSUER.get(&settings);
+    if issuer.is_none() && !SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER.get(&settings) {
         return Err(wrong(format!("set {ISSUER} to the iss of your identity provider's tokens")));
     }
-    let audiences: Vec<String> = list_items(settings.or_default(AUDIENCE)).map(str::to_owned).collect();
-    if audiences.is_empty() && !settings.is_true("sasl.oauthbearer.allow.unverified.audience") {
+    let audiences = AUDIENCE.get(&settings);
+    if audiences.is_empty() && !SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE.get(&settings) {
         return Err(wrong(format!(
             "set {AUDIENCE} to the aud of tokens for Kafka: else tokens for other services let their holders in"
         )));
     }
 
     let (authorities, trust_passwords) = provider_trust(given, listener)?;
-    let keys = KeySource::parse(keys).map_err(wrong)?;
-    let clock_skew_seconds = settings.number("sasl.oauthbearer.clock.skew.seconds").map_err(wrong)?;
-    let refresh = settings.interval("sasl.oauthbearer.jwks.endpoint.refresh.ms").map_err(wrong)?;
-    let first_retry = settings.interval("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms").map_err(wrong)?;
-    let longest_retry = settings.interval("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms").map_err(wrong)?;
+    let keys = KeySource::parse(&keys).map_err(wrong)?;
+    let clock_skew_seconds = not_negative(SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, &settings).map_err(wrong)?;
+    let refresh = interval(SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, &settings).map_err(wrong)?;
+    let first_retry = interval(SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS, &settings).map_err(wrong)?;
+    let longest_retry = interval(SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS, &settings).map_err(wrong)?;
     Ok(TokenSettings {
         keys,
         authorities,
@@ -142,7 +126,7 @@ pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings,
         issuer,
         audiences,
         clock_skew: Duration::from_secs(clock_skew_seconds),
-        user_claim: settings.or_default("sasl.oauthbearer.sub.claim.name").to_owned(),
+        user_claim: SASL_OAUTHBEARER_SUB_CLAIM_NAME.get(&settings),
         refresh,
         retry: (first_retry, longest_retry),
     })
@@ -155,7 +139,7 @@ fn provider_trust(given: &RawConfig, listener: &str) -> Result<(Option<PemSource
     let modules = modules.into_iter().filter(|module| module.name() == "OAuthBearerLoginModule");
     let of_module = RawConfig { kafka: modules.flat_map(|module| module.options).collect(), ..RawConfig::default() };
     let source = if tls::authorities(&of_module, listener)?.is_some() { &of_module } else { given };
-    let store = OfListener::new(source, listener).secret("ssl.truststore.password")?;
+    let store = OfListener::new(source, listener).secret(SSL_TRUSTSTORE_PASSWORD)?;
     Ok((tls::authorities(source, listener)?, StorePasswords { store, key: None }))
 }
 

@@ -1,29 +1,30 @@
 //! Kafka's settings that would have no effect here. Those that protect something stop the start, and the log lists the others.
 
+use highwater_core::config::Setting;
+use highwater_core::config::declared::security::*;
+
 use super::of_listener::{OfListener, find_setting, listener_of};
-use super::security::is_kafkas;
+use super::security::{SaslMechanism, is_kafkas};
 use super::{Config, ConfigError, KafkaListener, RawConfig, listeners, tls};
 
 /// Classes that reject requests or limit clients, with what does that here.
-const PLUG_INS: [(&str, &str); 3] = [
-    ("alter.config.policy.class.name", "`highwater limit` bounds the settings of topics"),
-    ("create.topic.policy.class.name", "`highwater limit` bounds new topics"),
-    ("client.quota.callback.class", "`highwater quota` limits clients"),
+const PLUG_INS: [(Setting<Option<String>>, &str); 3] = [
+    (ALTER_CONFIG_POLICY_CLASS_NAME, "`highwater limit` bounds the settings of topics"),
+    (CREATE_TOPIC_POLICY_CLASS_NAME, "`highwater limit` bounds new topics"),
+    (CLIENT_QUOTA_CALLBACK_CLASS, "`highwater quota` limits clients"),
 ];
-const CLIENT_AUTH: &str = "ssl.client.auth";
-const TRUST_STORE: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
-const TOKEN_KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const TRUST_STORE: [Setting<Option<String>>; 2] = [SSL_TRUSTSTORE_LOCATION, SSL_TRUSTSTORE_CERTIFICATES];
 
 /// Whether this is a known setting whose value changes nothing.
 pub(super) fn has_no_effect(key: &str) -> bool {
-    find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect"))
+    find_setting(key).is_some_and(|def| !def.has_effect())
 }
 
 /// Rejects settings without which the node would allow what they forbid.
 pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
     for (key, instead) in PLUG_INS {
-        if let Some(class) = given.kafka.get(key).filter(|class| !class.is_empty()) {
-            return Err(unloadable(key, class, instead));
+        if let Some(class) = key.get(&given.kafka) {
+            return Err(unloadable(key.name(), &class, instead));
         }
     }
 
@@ -40,29 +41,28 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
 
     // The listeners of `tls.dir` take a password in place of a certificate.
     let are_all_of_directory = listeners.iter().all(is_of_directory);
-    let has_authorizer = given.setting("authorizer.class.name").is_some();
+    let has_authorizer = AUTHORIZER_CLASS_NAME.get(&given.kafka).is_some();
     let has_users =
         has_authorizer || listeners.iter().any(|listener| listener.tls.is_some() || listener.login.is_some());
     for listener in listeners {
         let settings = OfListener::new(given, &listener.name);
-        if has_users
-            && let Some(class) = settings.get("principal.builder.class")
-            && !is_kafkas(class)
-        {
-            return Err(unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users"));
+        let class = PRINCIPAL_BUILDER_CLASS.get(&settings);
+        if has_users && !is_kafkas(&class) {
+            return Err(unloadable(PRINCIPAL_BUILDER_CLASS.name(), &class, "ssl.principal.mapping.rules names users"));
         }
         if is_of_directory(listener)
-            && let Some(key) = tls::OF_DIRECTORY.into_iter().find(|key| settings.own(key).is_some())
+            && let Some(key) = tls::OF_DIRECTORY.into_iter().find(|key| settings.has_own(key))
         {
             return Err(ConfigError::BadValue(format!(
                 "listener.name.{}.{key} has no effect on a listener of tls.dir (--tls): set {key}",
                 listener.name.to_lowercase()
             )));
         }
-        let client_auth = if are_all_of_directory { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };
-        if is_of_directory(listener) && client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required")) {
+        let client_auth =
+            if are_all_of_directory { SSL_CLIENT_AUTH.if_set(&settings) } else { settings.own(SSL_CLIENT_AUTH) };
+        if is_of_directory(listener) && client_auth == Some(ClientAuth::Required) {
             return Err(ConfigError::BadValue(format!(
-                "{CLIENT_AUTH}=required has no effect on the listener of tls.dir (--tls), where a password is enough: remove \
+                "{SSL_CLIENT_AUTH}=required has no effect on the listener of tls.dir (--tls), where a password is enough: remove \
                  it, or define the listener with listeners=SSL://HOST:PORT"
             )));
         }
@@ -88,28 +88,27 @@ pub(super) fn ignored_for_certificates(given: &RawConfig, listeners: &[KafkaList
         let settings = OfListener::new(given, &listener.name);
         // The general setting is meant for the listeners with TLS, if there are any.
         let is_meant = listener.tls.is_some() || !has_tls;
-        let client_auth = if is_meant { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };
-        let client_auth = client_auth.map(str::to_lowercase);
-        if listener.tls.is_none() && client_auth.as_deref() == Some("required") {
+        let client_auth = if is_meant { SSL_CLIENT_AUTH.if_set(&settings) } else { settings.own(SSL_CLIENT_AUTH) };
+        if listener.tls.is_none() && client_auth == Some(ClientAuth::Required) {
             warnings.push(format!(
-                "{CLIENT_AUTH}=required has no effect on listener {name}, which has no TLS: its clients need no certificate"
+                "{SSL_CLIENT_AUTH}=required has no effect on listener {name}, which has no TLS: its clients need no certificate"
             ));
         }
         if !is_of_directory(listener) {
             continue;
         }
 
-        if let Some(value) = client_auth.filter(|value| value != "requested") {
+        if let Some(value) = client_auth.filter(|value| *value != ClientAuth::Requested) {
             warnings.push(format!(
-                "{CLIENT_AUTH}={value} has no effect on listener {name} of tls.dir (--tls): clients log in there with a \
+                "{SSL_CLIENT_AUTH}={value} has no effect on listener {name} of tls.dir (--tls): clients log in there with a \
                  certificate or a password"
             ));
         }
 
         // The trust store also names the CA of an identity provider.
-        let token_keys = settings.for_mechanism("OAUTHBEARER", TOKEN_KEYS);
+        let token_keys = SASL_OAUTHBEARER_JWKS_ENDPOINT_URL.get(&settings.for_mechanism(SaslMechanism::OauthBearer));
         let has_provider = token_keys.is_some_and(|address| address.starts_with("https:"));
-        if !has_provider && let Some(key) = TRUST_STORE.into_iter().find(|key| settings.get(key).is_some()) {
+        if !has_provider && let Some(key) = TRUST_STORE.into_iter().find(|key| key.is_set(&settings)) {
             warnings.push(format!(
                 "{key} has no effect on listener {name} of tls.dir (--tls): it trusts the CAs in ca.crt of that directory"
             ));

@@ -438,7 +438,8 @@ fn allowed_ciphers(names: &[String]) -> Result<CryptoProvider, String> {
     let mut provider = crypto_provider();
     // Java's names differ from these in the prefix of TLS 1.3 only.
     let java_name = |suite: rustls::CipherSuite| format!("{suite:?}").replace("TLS13_", "TLS_");
-    provider.cipher_suites.retain(|suite| names.is_empty() || names.contains(&java_name(suite.suite())));
+    let is_named = |suite| names.iter().any(|name| name.eq_ignore_ascii_case(&java_name(suite)));
+    provider.cipher_suites.retain(|suite| names.is_empty() || is_named(suite.suite()));
     if provider.cipher_suites.is_empty() {
         let supported: Vec<String> =
             crypto_provider().cipher_suites.iter().map(|suite| java_name(suite.suite())).collect();

@@ -345,7 +345,7 @@ impl<'a> ClusterComparison<'a> {
         let mut changes = Vec::new();
         for (key, (_, to)) in wanted {
             let from = own.get(key);
-            if from == Some(to) {
+            if from.is_some_and(|from| is_spelling_of(to, from)) {
                 continue;
             }
             details.push(Detail::new(key, from, Some(to)));
@@ -582,6 +582,15 @@ fn will_exist(topic: &str, wanted: &WantedCluster, existing: &BTreeSet<String>) 
 /// Whether a subscription reads a topic, or writes its dead letters to it.
 fn uses_topic(subscription: &Subscription, topic: &str) -> bool {
     subscription.topics().contains(&topic) || subscription.setting(SUBSCRIPTION_TOPIC_SETTING) == Some(topic)
+}
+
+/// Whether a file's value is one that a broker lists in its canonical spelling, as `True` is `true`.
+fn is_spelling_of(written: &str, canonical: &str) -> bool {
+    let items: Vec<&str> = written.split(',').map(str::trim).collect();
+    written == canonical
+        || items.join(",") == canonical
+        || canonical.parse::<bool>().is_ok() && written.eq_ignore_ascii_case(canonical)
+        || written.parse::<i64>().is_ok_and(|number| number.to_string() == canonical)
 }
 
 /// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.

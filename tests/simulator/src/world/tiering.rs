@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_core::config::tiering::ENABLE;
+use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_node::Node;
@@ -18,7 +18,8 @@ use crate::tiering_plan::TieringPlan;
 /// The operator changes something in one of this many rounds.
 const CHANGE_EVERY: u64 = 30;
 /// The settings that switch tiering off.
-pub const UNTIERED: [(&str, &str); 2] = [(ENABLE, "false"), ("remote.log.delete.on.disable", "true")];
+pub const UNTIERED: [(&str, &str); 2] =
+    [(REMOTE_STORAGE_ENABLE.name(), "false"), ("remote.log.delete.on.disable", "true")];
 
 /// What the operator has decided so far.
 #[derive(Default)]
@@ -73,7 +74,8 @@ impl World {
         self.switches.is_last_on |=
             plan.tiers_compacted && self.is_disturbed && self.bucket.chance.below(CHANGE_EVERY) == 0;
 
-        let tiered = [&plan.tiered[..], &[(ENABLE, "true"), ("cleanup.policy", "delete")]].concat();
+        let tiered =
+            [&plan.tiered[..], &[(REMOTE_STORAGE_ENABLE.name(), "true"), ("cleanup.policy", "delete")]].concat();
         for (topic, is_wanted) in [("topic0", !self.switches.is_first_off), ("topic1", self.switches.is_last_on)] {
             if image.is_tiered(topic) == is_wanted {
                 continue;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use highwater_protocol::limit::REPLICAS;
 
-use crate::config::{ConfigDef, ConfigType, check, find, table};
+use crate::config::{ConfigDef, ConfigType, table};
 
 /// Settings for which a negative number means that records stay forever.
 const RETENTIONS: [&str; 4] = ["retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes"];
@@ -23,7 +23,8 @@ impl<'a> Bound<'a> {
         if name == REPLICAS {
             return range(text).map(Self::Numbers);
         }
-        let def = find(table::TOPIC, name)
+        let def = table::TOPIC
+            .find(name)
             .ok_or("there is no such limit: use disk, partitions, schemas, replicas, or the name of a topic setting")?;
         match def.kind {
             _ if RETENTIONS.contains(&name) => range(text).map(Self::Retention),
@@ -34,10 +35,11 @@ impl<'a> Bound<'a> {
         }
     }
 
+    /// Whether a value in its canonical spelling is within the bound.
     pub(super) fn allows(&self, value: &str) -> bool {
-        match (self, value.trim().parse::<f64>()) {
+        match (self, value.parse::<f64>()) {
             (Self::Words(allowed), _) => {
-                value.split(',').all(|word| allowed.iter().any(|known| known.eq_ignore_ascii_case(word.trim())))
+                value.split(',').all(|word| allowed.iter().any(|known| known.eq_ignore_ascii_case(word)))
             }
             (Self::Retention(range), Ok(..0.0)) => range.contains(&f64::INFINITY),
             (Self::Numbers(range) | Self::Retention(range), Ok(number)) => range.contains(&number),
@@ -72,7 +74,7 @@ fn words<'a>(def: &ConfigDef, text: &'a str) -> Result<Vec<&'a str>, String> {
         if word.is_empty() {
             return Err("write the allowed values, with commas between them".to_owned());
         }
-        check(def, word)?;
+        def.check(word)?;
     }
     Ok(words)
 }

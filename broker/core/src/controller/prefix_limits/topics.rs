@@ -8,7 +8,8 @@ use highwater_protocol::limit::{Amount, REPLICAS};
 use super::PrefixLimits;
 use super::bound::Bound;
 use crate::config::Settings;
-use crate::config::describe::topic_value;
+use crate::config::describe::ResourceSettings;
+use crate::config::table;
 use crate::config::topic::TopicConfig;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::rejection::Rejection;
@@ -120,11 +121,12 @@ impl PrefixLimits {
 fn values_in_force(image: &Image, name: &str, own: &Settings, fixed: &Settings) -> BTreeSet<String> {
     let mut values = BTreeSet::new();
     for node_id in image.brokers.keys() {
-        let broker = image.broker_settings(*node_id, fixed);
-        let value = topic_value(name, own, &broker);
+        let topic = ResourceSettings::of_topic(own, image.broker_settings(*node_id, fixed));
+        let value_of = |name| table::TOPIC.find(name).map(|definition| topic.value(definition)).unwrap_or_default();
+        let value = value_of(name);
         values.insert(match name.strip_prefix("local.") {
             // This stands for the retention of the whole log.
-            Some(whole) if value.trim() == "-2" => topic_value(whole, own, &broker),
+            Some(whole) if value == "-2" => value_of(whole),
             _ => value,
         });
     }

@@ -21,7 +21,7 @@ use highwater_protocol::message::create_topics_request::{CreatableTopic, Creatab
 use super::steps::{Begin, LostPartition, Schemas, SkipIds, Step, StepAction};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
-use crate::config::tiering::BUCKET;
+use crate::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
 use crate::controller::backup::SavedTopic;
 use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_deleted};
 use crate::controller::change::{Change, ConfigChange, Kind};
@@ -182,13 +182,13 @@ impl<'a> RestoreDraft<'a> {
             None | Some(ResourceType::Topic) => return Err(newer_release()),
             Some(kind) => kind,
         };
-        if [BUCKET, "remote.region"].contains(&config.name.as_str()) {
+        if [REMOTE_BUCKET.name(), REMOTE_REGION.name()].contains(&config.name.as_str()) {
             return Ok(Vec::new());
         }
 
         let value = config.value.as_deref().unwrap_or_default();
         if let Some(own) = self.image.settings(kind, &config.resource).get(&config.name)
-            && own != value
+            && !kind.table().is_same(&config.name, own, value)
         {
             return Err(invalid(&format!("it was {value}, and this cluster keeps {own}")));
         }

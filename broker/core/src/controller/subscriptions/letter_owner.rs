@@ -3,8 +3,6 @@
 use super::Owner;
 use crate::config::Settings;
 
-/// The group setting that names the topic for dead letters.
-pub const LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The group setting in which nodes keep the owner, from `highwater.version` 15 on. Clients neither see nor set it.
 pub const LETTER_OWNER: &str = "errors.deadletterqueue.owner";
 

@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 pub use self::edit::{Edit, Edited};
 pub use self::endpoint::{SECRET_BYTES, SigningKey, without_query};
-pub use self::letter_owner::{LETTER_OWNER, LETTER_TOPIC};
+pub use self::letter_owner::LETTER_OWNER;
 pub use self::owner_state::OwnerState;
 pub(super) use self::owner_state::pause_those_of;
 use self::settings::DEAD_LETTER;

@@ -244,7 +244,7 @@ impl Position {
 
 /// Whether the source compacts the topic, even if this cluster does not.
 fn is_compacted(config: &TopicConfig) -> bool {
-    config.cleanup_policy.contains("compact")
+    config.cleanup_policy.compact
 }
 
 fn replaced(own: LastBatch) -> Stop {

@@ -20,6 +20,8 @@ use uuid::Uuid;
 use super::backup::first_unfinished;
 use super::queues::{GroupQueues, Queue, topic_record};
 use super::{ShareGroup, check_id};
+use crate::config::declared::group::SHARE_AUTO_OFFSET_RESET;
+use crate::config::share::OffsetReset;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::group::consumer::GroupError;
 use crate::group::records::within_limit;
@@ -71,8 +73,8 @@ impl GroupMachine {
         let origin = group.origin();
 
         // A receive stops at the first partitions with records. The others have a backlog too, unless the group begins at the end.
-        let reset = image.settings(ResourceType::Group, id).get("share.auto.offset.reset");
-        let begins_at_end = reset.is_some_and(|reset| reset.trim().eq_ignore_ascii_case("latest"));
+        let reset = SHARE_AUTO_OFFSET_RESET.if_set(image.settings(ResourceType::Group, id));
+        let begins_at_end = reset == Some(OffsetReset::Latest);
         let has_backlog = origin.is_own_tool() && !begins_at_end;
 
         let queues = self.queues_of(id);

@@ -3,7 +3,9 @@
 use highwater_client::Client;
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::embedded::{self, Target, call};
-use highwater_core::config::{find, table};
+use highwater_core::config::declared::security::SASL_ENABLED_MECHANISMS;
+use highwater_core::config::describe::BrokerSettings;
+use highwater_core::config::{Value, table};
 use highwater_core::controller::holdings::Holding;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
@@ -130,15 +132,17 @@ impl Pass<'_> {
         self.check_service(&broker.host);
         let entries = client.admin().describe_configs(&ConfigResource::Broker(broker.id), None, false).await?;
         self.check_logins(&entries);
-        for (severity, kind, name, message) in judge(&entries, |name| self.shell.setting(name)) {
+        let image = self.shell.image();
+        let ours = image.broker_settings(self.shell.config.node_id, self.shell.node.static_config());
+        for (severity, kind, name, message) in judge(&entries, &ours) {
             self.note(severity, kind, name, &message);
         }
         Ok(())
     }
 }
 
-/// Returns the findings about the settings of a broker. `ours` returns a value in force here.
-fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severity, FindingKind, &str, String)> {
+/// Returns the findings about the settings of a broker of the source, compared with `ours`.
+fn judge<'a>(entries: &'a [ConfigEntry], ours: &BrokerSettings<'_>) -> Vec<(Severity, FindingKind, &'a str, String)> {
     let mut findings = Vec::new();
     for ConfigEntry { name, value, .. } in entries.iter().filter(|entry| !entry.is_default) {
         let value = value.as_deref().unwrap_or_default();
@@ -146,14 +150,14 @@ fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severit
             findings.push((Severity::Warning, FindingKind::Feature, name.as_str(), message));
         }
 
-        let has_effect = find(table::BROKER, name).is_some_and(|def| !def.doc.starts_with("Has no effect"));
-        let is_noticed = has_effect && NOTICED.iter().any(|start| name.starts_with(start));
+        let Some(definition) = table::BROKER.find(name) else { continue };
+        let is_noticed = definition.has_effect() && NOTICED.iter().any(|start| name.starts_with(start));
         if !is_noticed {
             continue;
         }
 
-        let our_value = ours(name);
-        if our_value != value {
+        let our_value = ours.describe(definition).swap_remove(0).value.unwrap_or_default();
+        if our_value != definition.canonical(value) {
             let here = if our_value.is_empty() { "not set" } else { &our_value };
             let message =
                 format!("{name} is {value} on the source and {here} here: the settings of brokers are not copied");
@@ -172,11 +176,11 @@ fn missing_feature(name: &str, value: &str) -> Option<String> {
         return Some(format!("{value} {purpose} on the source, and Highwater runs no Java classes"));
     }
 
-    let message = if name.ends_with("sasl.enabled.mechanisms") && value.contains("GSSAPI") {
+    let message = if name.ends_with(SASL_ENABLED_MECHANISMS.name()) && value.contains("GSSAPI") {
         "the source accepts Kerberos, and Highwater does not: give those clients a password, a certificate or a token"
     } else if name.ends_with("delegation.token.secret.key") || name.ends_with("delegation.token.master.key") {
         "the source issues delegation tokens, and Highwater does not: give those clients a password or a certificate"
-    } else if name.ends_with("transaction.two.phase.commit.enable") && value == "true" {
+    } else if name.ends_with("transaction.two.phase.commit.enable") && bool::parse(value.trim()) == Ok(true) {
         "the source allows two-phase commit, and Highwater does not: such producers will fail here"
     } else {
         return None;
@@ -202,8 +206,10 @@ mod tests {
             ("broker num.partitions=1", ""),
             ("broker num.io.threads=16", ""),
         ] {
-            let found: String =
-                judge(&[entry(line)], |_| "1".to_owned()).into_iter().map(|(.., message)| message).collect();
+            let found: String = judge(&[entry(line)], &BrokerSettings::at_start(&Default::default()))
+                .into_iter()
+                .map(|(.., message)| message)
+                .collect();
             assert!(found.contains(finding) && found.is_empty() == finding.is_empty(), "{line}: {found}");
         }
     }

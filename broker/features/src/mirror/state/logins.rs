@@ -1,6 +1,9 @@
 //! Finds the logins and rights of a source's clients that would not work here.
 
 use highwater_client::admin::ConfigEntry;
+use highwater_core::config::declared::security::{
+    ALLOW_EVERYONE_IF_NO_ACL_FOUND, SASL_ENABLED_MECHANISMS, SSL_PRINCIPAL_MAPPING_RULES,
+};
 use highwater_protocol::mirror::Severity;
 use highwater_services::feature_state::mirrors::findings::FindingKind;
 
@@ -38,7 +41,7 @@ impl Pass<'_> {
         let security = &self.shell.config.security;
         let here = Here {
             mechanisms: logins.flat_map(|login| &login.mechanisms).map(|mechanism| mechanism.name()).collect(),
-            mapping_rules: self.shell.setting("ssl.principal.mapping.rules"),
+            mapping_rules: self.shell.node.setting(SSL_PRINCIPAL_MAPPING_RULES),
             needs_acls: security.has_acls && !security.allows_without_rules,
         };
         for setting in settings.iter().filter(|setting| !setting.is_default) {
@@ -66,15 +69,18 @@ impl Here {
     fn warning(&self, name: &str, value: &str) -> Option<String> {
         if value.is_empty() {
             None
-        } else if name.ends_with("sasl.enabled.mechanisms") {
+        } else if name.ends_with(SASL_ENABLED_MECHANISMS.name()) {
             self.missing_mechanisms(value)
-        } else if name.ends_with("ssl.principal.mapping.rules") && value != self.mapping_rules {
+        } else if name.ends_with(SSL_PRINCIPAL_MAPPING_RULES.name()) && value != self.mapping_rules {
             Some(format!(
                 "the source names certificates by the rules {value}, and this node by {}, so the copied ACLs may not match: \
                  set ssl.principal.mapping.rules here",
                 self.mapping_rules
             ))
-        } else if name == "allow.everyone.if.no.acl.found" && value.eq_ignore_ascii_case("true") && self.needs_acls {
+        } else if name == ALLOW_EVERYONE_IF_NO_ACL_FOUND.name()
+            && ALLOW_EVERYONE_IF_NO_ACL_FOUND.parse(value) == Some(true)
+            && self.needs_acls
+        {
             Some(
                 "the source allows everything on a resource without ACLs, and this cluster nothing: add ACLs for those"
                     .to_owned(),

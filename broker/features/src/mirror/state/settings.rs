@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 
 use highwater_client::admin::ConfigEntry;
-use highwater_core::config::describe::{BrokerSettings, topic_values};
-use highwater_core::config::{Settings, check, find, table};
+use highwater_core::config::declared::topic::{
+    CLEANUP_POLICY, DELETE_RETENTION_MS, MAX_DECOMPRESSED_MESSAGE_BYTES, MESSAGE_TIMESTAMP_AFTER_MAX_MS,
+    MESSAGE_TIMESTAMP_BEFORE_MAX_MS,
+};
+use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
+use highwater_core::config::describe::{BrokerSettings, ResourceSettings};
+use highwater_core::config::{Settings, table};
 use highwater_protocol::mirror::Severity;
 
 /// The beginnings of settings that belong to a cluster's own replicas, disks and bucket.
 const OF_THE_CLUSTER: [&str; 5] = ["min.insync.replicas", "flush.", "remote.", "local.retention.", "confluent.tier."];
 /// Kafka has no limit by default. Ours protects the memory of a node.
-const ONLY_IF_SET: &str = "max.decompressed.message.bytes";
+const ONLY_IF_SET: &str = MAX_DECOMPRESSED_MESSAGE_BYTES.name();
 /// A first copy or an outage may well take longer than this.
 const SHORT_TOMBSTONES_MS: i64 = 3_600_000;
 /// Topics that a finding names.
@@ -41,38 +46,40 @@ pub(super) fn choose(
     defaults: &BrokerSettings<'_>,
     left_out: &mut LeftOut,
 ) -> Chosen {
-    let is_compacted = entries.iter().any(|entry| {
-        entry.name == "cleanup.policy" && entry.value.as_ref().is_some_and(|value| value.contains("compact"))
-    });
+    let theirs: Settings =
+        entries.iter().filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect();
+    let is_compacted = CLEANUP_POLICY.get(&theirs).compact;
+    if REMOTE_STORAGE_ENABLE.get(&theirs) {
+        left_out.add(topic, REMOTE_STORAGE_ENABLE.name(), Reason::Tiered);
+    }
+    if is_compacted && DELETE_RETENTION_MS.get(&theirs) < SHORT_TOMBSTONES_MS {
+        left_out.add(topic, DELETE_RETENTION_MS.name(), Reason::ShortTombstones);
+    }
+
     let mut chosen = Chosen { settings: Settings::new(), is_compacted };
     for ConfigEntry { name, value, source, is_default, .. } in &with_timestamp_limits(entries) {
         let Some(value) = value else { continue };
-        match name.as_str() {
-            "remote.storage.enable" if value == "true" => left_out.add(topic, name, Reason::Tiered),
-            "message.format.version" if is_old_format(value) => left_out.add(topic, name, Reason::OldFormat),
-            "delete.retention.ms" if is_compacted && value.parse().is_ok_and(|ms: i64| ms < SHORT_TOMBSTONES_MS) => {
-                left_out.add(topic, name, Reason::ShortTombstones);
-            }
-            _ => {}
+        if name == "message.format.version" && is_old_format(value) {
+            left_out.add(topic, name, Reason::OldFormat);
         }
         if OF_THE_CLUSTER.iter().any(|start| name.starts_with(start)) || name == "message.format.version" {
             continue;
         }
 
-        let Some(def) = find(table::TOPIC, name) else {
+        let Some(def) = table::TOPIC.find(name) else {
             if !is_default {
                 left_out.add(topic, name, Reason::Unknown);
             }
             continue;
         };
-        let ours = topic_values(def, &Settings::new(), defaults).swap_remove(0).value;
+        let ours = ResourceSettings::of_topic(&Settings::new(), *defaults).value(def);
         let is_set_on_topic = *source == "topic";
         let keeps_our_default = name == ONLY_IF_SET && *is_default;
-        let is_needed = is_set_on_topic || (ours.as_ref() != Some(value) && !keeps_our_default);
-        if is_needed && !def.doc.starts_with("Has no effect") {
-            match check(def, value) {
-                Ok(()) => {
-                    chosen.settings.insert(name.clone(), value.clone());
+        let is_needed = is_set_on_topic || (ours != def.canonical(value) && !keeps_our_default);
+        if is_needed && def.has_effect() {
+            match def.check(value) {
+                Ok(canonical) => {
+                    chosen.settings.insert(name.clone(), canonical);
                 }
                 Err(why) => left_out.add(topic, name, Reason::Invalid(why)),
             }
@@ -87,7 +94,7 @@ fn with_timestamp_limits(entries: &[ConfigEntry]) -> Vec<ConfigEntry> {
     let Some(both) = entries.extract_if(.., |entry| entry.name == "message.timestamp.difference.max.ms").last() else {
         return entries;
     };
-    for name in ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"] {
+    for name in [MESSAGE_TIMESTAMP_BEFORE_MAX_MS.name(), MESSAGE_TIMESTAMP_AFTER_MAX_MS.name()] {
         if entries.iter().all(|entry| entry.name != name || entry.is_default) {
             entries.retain(|entry| entry.name != name);
             entries.push(ConfigEntry { name: name.to_owned(), ..both.clone() });

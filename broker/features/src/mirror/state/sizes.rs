@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use highwater_client::embedded::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom, Topic};
+use highwater_core::config::declared::broker::{DEFAULT_REPLICATION_FACTOR, LOG_FREE_SPACE_FLOOR_BYTES};
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use highwater_services::shell::Shell;
@@ -159,7 +160,7 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
 pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
     let image = shell.image();
     let admin = shell.own_client().await?.admin();
-    let floor = shell.setting("log.free.space.floor.bytes").parse().unwrap_or(0);
+    let floor = shell.node.setting(LOG_FREE_SPACE_FLOOR_BYTES);
     let mut free = 0_i64;
     let mut nodes = 0;
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
@@ -175,10 +176,10 @@ pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
 /// Returns the replicas of a new topic, if there are enough nodes.
 pub(super) fn replicas(shell: &Shell) -> usize {
     const DEFAULT_REPLICAS: usize = 3;
-    let node = &shell.node;
-    let image = shell.image();
-    let set = image.broker_settings(node.identity().node_id, node.static_config()).get("default.replication.factor");
-    set.and_then(|value| value.trim().parse().ok()).unwrap_or(DEFAULT_REPLICAS)
+    shell
+        .node
+        .setting_if_set(DEFAULT_REPLICATION_FACTOR)
+        .map_or(DEFAULT_REPLICAS, |count| count.unsigned_abs() as usize)
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 use highwater_client::admin::ConfigEntry;
 use highwater_client::{Client, Kind, Topic, embedded};
 use highwater_core::config::Settings;
+use highwater_core::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
+use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use highwater_core::controller::Reply;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
@@ -14,7 +16,7 @@ use super::settings::{Chosen, LeftOut, choose};
 use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
-const TIERING: &str = "remote.storage.enable";
+const TIERING: &str = REMOTE_STORAGE_ENABLE.name();
 
 impl Pass<'_> {
     /// Creates topics and partitions.
@@ -170,10 +172,11 @@ impl Pass<'_> {
 
     /// A tiered topic cannot be compacted. So its copy must not delete what the source would keep.
     fn keep_instead_of_compacting(&self, topic: &str, settings: &mut Settings) {
-        let policy = settings.insert("cleanup.policy".to_owned(), "delete".to_owned());
-        if !policy.is_some_and(|policy| policy.contains("delete")) {
-            settings.insert("retention.ms".to_owned(), "-1".to_owned());
-            settings.insert("retention.bytes".to_owned(), "-1".to_owned());
+        let deletes = CLEANUP_POLICY.if_set(settings).is_some_and(|policy| policy.delete);
+        settings.insert(CLEANUP_POLICY.to_string(), "delete".to_owned());
+        if !deletes {
+            settings.insert(RETENTION_MS.to_string(), "-1".to_owned());
+            settings.insert(RETENTION_BYTES.to_string(), "-1".to_owned());
         }
         let message = format!(
             "topic {topic} has cleanup.policy=compact on the source, and its copy is tiered, so it keeps old values and \
@@ -189,7 +192,9 @@ impl Pass<'_> {
         for (name, value) in image.settings(ResourceType::Topic, topic) {
             let is_theirs = own.settings.get(name) == Some(value)
                 || theirs.iter().any(|entry| entry.name == *name && entry.value.as_ref() == Some(value));
-            if !is_theirs && ["retention.ms", "retention.bytes", "cleanup.policy"].contains(&name.as_str()) {
+            if !is_theirs
+                && [RETENTION_MS.name(), RETENTION_BYTES.name(), CLEANUP_POLICY.name()].contains(&name.as_str())
+            {
                 let message = format!(
                     "{name}={value} is set on topic {topic} only here, and may delete records once it is promoted: unset it to follow the source"
                 );

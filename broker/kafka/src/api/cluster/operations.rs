@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use highwater_core::config::declared::broker::{Balance, CLUSTER_BALANCE};
 use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Operation, Plan, Removal, Usage, plan_balance, plan_removal};
@@ -100,7 +101,7 @@ fn is_balance_due(shell: &Shell) -> bool {
     image.operations.wants_balance
         && image.operations.moves.is_empty()
         && shell.node.controller().serving().is_some()
-        && shell.setting("cluster.balance") == "auto"
+        && shell.node.setting(CLUSTER_BALANCE) == Balance::Auto
         // Nodes that are added together are balanced together.
         && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id))
 }

@@ -1,7 +1,8 @@
 //! Warnings about what the nodes do for users: things that have lost their owner, or that an older release has set up with more rights.
 
+use highwater_core::config::declared::group::LETTER_TOPIC;
 use highwater_core::controller::image::{Image, ResourceType};
-use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC, OwnerState};
+use highwater_core::controller::subscriptions::{LETTER_OWNER, OwnerState};
 use highwater_core::rejection::Rejection;
 use highwater_features::mirror::settings::copies_all_acls_unasked;
 use highwater_services::security::Session;
@@ -52,8 +53,9 @@ fn dead_letters(image: &Image) -> Vec<String> {
     let mut warnings = Vec::new();
     for group in image.configured_resources(ResourceType::Group) {
         let settings = image.settings(ResourceType::Group, group);
-        let topic = settings.get(LETTER_TOPIC).map_or("", |topic| topic.trim());
-        if !topic.is_empty() && !settings.contains_key(LETTER_OWNER) {
+        if let Some(topic) = LETTER_TOPIC.get(settings)
+            && !settings.contains_key(LETTER_OWNER)
+        {
             let argument = shlex::try_quote(group).unwrap_or_default();
             warnings.push(format!(
                 "the dead letters of group {group} are written with the permissions of the nodes: ask its team to run \

@@ -137,9 +137,9 @@ fn lonely_list(shell: &Shell) -> Option<String> {
 }
 
 fn overridden_bucket(shell: &Shell) -> Option<String> {
-    let own = shell.buckets.own_url();
+    let own = shell.buckets.own_url()?;
     let in_force = shell.buckets.choice().url;
-    if own.is_empty() || own.trim_end_matches('/') == in_force.trim_end_matches('/') {
+    if own.trim_end_matches('/') == in_force.trim_end_matches('/') {
         return None;
     }
     Some(format!(

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use highwater_core::config::Settings;
-use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC};
+use highwater_core::config::declared::group::LETTER_TOPIC;
+use highwater_core::config::declared::tiering::REMOTE_BUCKET;
+use highwater_core::controller::subscriptions::LETTER_OWNER;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::message::alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -35,8 +37,8 @@ impl AlterRequest for AlterConfigsRequest {
     fn new_values(resource: &AlterConfigsResource) -> Vec<(&str, Option<&str>)> {
         let mut values = Vec::new();
         // The request removes the bucket, unless it names one.
-        if !resource.configs.iter().any(|config| config.name == "remote.bucket" && config.value.is_some()) {
-            values.push(("remote.bucket", None));
+        if !resource.configs.iter().any(|config| config.name == REMOTE_BUCKET.name() && config.value.is_some()) {
+            values.push((REMOTE_BUCKET.name(), None));
         }
         for config in resource.configs.iter().filter(|config| config.value.is_some()) {
             values.push((config.name.as_str(), config.value.as_deref()));
@@ -48,7 +50,7 @@ impl AlterRequest for AlterConfigsRequest {
     fn prepare(rights: &Rights<'_>, resource: &mut AlterConfigsResource, _: bool) -> Result<Next, Rejection> {
         let named = resource.configs.iter().map(|config| (config.name.as_str(), config.value.as_deref()));
         // The request removes the topic, unless it names one.
-        let settings = [(LETTER_TOPIC, None)].into_iter().chain(named);
+        let settings = [(LETTER_TOPIC.name(), None)].into_iter().chain(named);
         let change = dead_letters::check(rights, resource.resource_type, &resource.resource_name, settings)?;
         if let OwnerChange::Set(owner) = change {
             resource.configs.push(AlterableConfig { name: LETTER_OWNER.to_owned(), value: Some(owner) });

@@ -1,8 +1,8 @@
 //! A client that sets up the dead letters of a share group has to be allowed to write them, and becomes their owner.
 
-use highwater_common::dead_letters::COPY_SETTING;
+use highwater_core::config::declared::group::{LETTER_COPY_RECORD, LETTER_TOPIC};
 use highwater_core::controller::image::ResourceType;
-use highwater_core::controller::subscriptions::{LETTER_OWNER, LETTER_TOPIC};
+use highwater_core::controller::subscriptions::LETTER_OWNER;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -28,29 +28,29 @@ pub(super) fn check<'a>(
         return Ok(OwnerChange::None);
     }
 
-    let mut topic = rights.image.settings(ResourceType::Group, group).get(LETTER_TOPIC).map(String::as_str);
+    let mut topic = LETTER_TOPIC.get(rights.image.settings(ResourceType::Group, group));
     let mut sets_up = false;
     for (name, value) in settings {
-        match name {
-            LETTER_OWNER => {
-                return Err(Rejection::new(ErrorCode::InvalidConfig, format!("Unknown group config name: {name}")));
-            }
-            LETTER_TOPIC => {
-                topic = value;
-                sets_up = true;
-            }
-            // This shows the records to all readers of the topic.
-            COPY_SETTING => sets_up |= value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true")),
-            _ => {}
+        if name == LETTER_OWNER {
+            return Err(Rejection::new(ErrorCode::InvalidConfig, format!("Unknown group config name: {name}")));
+        }
+        if name == LETTER_TOPIC.name() {
+            topic = value.and_then(|value| LETTER_TOPIC.parse(value)).flatten();
+            sets_up = true;
+        }
+        // This shows the records to all readers of the topic.
+        if name == LETTER_COPY_RECORD.name() {
+            sets_up |= value.and_then(|value| LETTER_COPY_RECORD.parse(value)) == Some(true);
         }
     }
-    let topic = topic.unwrap_or_default().trim();
-    if !sets_up || topic.is_empty() {
+    let Some(topic) = topic else { return Ok(OwnerChange::None) };
+    if !sets_up {
         return Ok(OwnerChange::None);
     }
 
     let context = rights.context;
-    if let Err(Rejection { code, message: denial }) = context.require_as_owner(Operation::Write, Resource::Topic(topic))
+    if let Err(Rejection { code, message: denial }) =
+        context.require_as_owner(Operation::Write, Resource::Topic(&topic))
     {
         return Err(Rejection::new(
             code,

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use highwater_core::config::Settings;
+use highwater_core::config::declared::tiering::REMOTE_BUCKET;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
@@ -110,7 +111,7 @@ fn bucket_test<R: AlterRequest>(buckets: &Buckets, image: &Image, resources: &[R
                     let setting = NewSetting { resource_type: kind, resource: &resource_name, name, value };
                     test.add(buckets, image, position, &setting);
                 }
-                None if name == "remote.bucket" => test.add_unset(buckets, position, kind, &resource_name),
+                None if name == REMOTE_BUCKET.name() => test.add_unset(buckets, position, kind, &resource_name),
                 None => {}
             }
         }

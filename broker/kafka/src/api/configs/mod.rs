@@ -8,8 +8,10 @@ mod loggers;
 
 use std::collections::BTreeSet;
 
-use highwater_core::config::describe::{ConfigValue, Source, broker_values, group_values, topic_values};
-use highwater_core::config::{ConfigDef, Settings, table};
+use highwater_core::config::declared::broker::DEFAULT_REPLICATION_FACTOR;
+use highwater_core::config::declared::security::SASL_ENABLED_MECHANISMS;
+use highwater_core::config::describe::{ConfigValue, ResourceSettings, Source};
+use highwater_core::config::{ConfigDef, Settings};
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::topics::check_topic_name;
 use highwater_core::rejection::Rejection;
@@ -133,17 +135,17 @@ fn entries(
     let keys = resource.configuration_keys.as_deref().unwrap_or_default();
 
     let mut entries = Vec::new();
-    for def in definitions(kind) {
+    for def in kind.table().iter() {
         let is_requested = keys.is_empty() || keys.iter().any(|key| key == def.name);
         if !is_requested {
             continue;
         }
 
         let values = match kind {
-            ResourceType::Topic => topic_values(def, own, &broker),
+            ResourceType::Topic => ResourceSettings::of_topic(own, broker).describe(def),
             ResourceType::Broker if name.is_empty() => only_set(def, own, Source::DefaultBroker),
-            ResourceType::Broker => broker_values(def, &broker),
-            ResourceType::Group | ResourceType::ClientMetrics => group_values(def, own, &broker),
+            ResourceType::Broker => with_default_in_force(context, image, def, broker.describe(def)),
+            ResourceType::Group | ResourceType::ClientMetrics => ResourceSettings::of_group(own, broker).describe(def),
         };
         if !values.is_empty() {
             entries.push(entry(context.version, def, values, request));
@@ -196,18 +198,31 @@ fn check_broker_name(node_id: i32, name: &str) -> Result<(), Rejection> {
     Ok(())
 }
 
-fn definitions(kind: ResourceType) -> &'static [ConfigDef] {
-    match kind {
-        ResourceType::Topic => table::TOPIC,
-        ResourceType::Broker => table::BROKER,
-        ResourceType::Group => table::GROUP,
-        ResourceType::ClientMetrics => table::CLIENT_METRICS,
+/// Replaces Kafka's default among the values of a broker setting, where this node uses another one.
+fn with_default_in_force(
+    context: &RequestContext,
+    image: &Image,
+    def: &ConfigDef,
+    mut values: Vec<ConfigValue>,
+) -> Vec<ConfigValue> {
+    let default = values.last_mut().expect("the last value is the default");
+    if def.name == DEFAULT_REPLICATION_FACTOR.name() {
+        default.value = Some(image.default_replicas().to_string());
     }
+    if def.name == SASL_ENABLED_MECHANISMS.name() {
+        let logins = context.shell.config.listeners.iter().filter_map(|listener| listener.login.as_ref());
+        let names: BTreeSet<&str> =
+            logins.flat_map(|login| &login.mechanisms).map(|mechanism| mechanism.name()).collect();
+        if !names.is_empty() {
+            default.value = Some(Vec::from_iter(names).join(","));
+        }
+    }
+    values
 }
 
 fn only_set(def: &ConfigDef, own: &Settings, source: Source) -> Vec<ConfigValue> {
     match own.get(def.name) {
-        Some(value) => vec![ConfigValue { name: Some(def.name.to_owned()), value: Some(value.clone()), source }],
+        Some(value) => vec![ConfigValue { name: Some(def.name.to_owned()), value: Some(def.canonical(value)), source }],
         None => Vec::new(),
     }
 }
@@ -240,15 +255,15 @@ fn entry(
         read_only: def.read_only,
         is_default: version == 0 && source == Source::Default,
         config_source: source.number(),
-        is_sensitive: def.sensitive,
+        is_sensitive: def.is_sensitive(),
         synonyms,
         config_type: def.kind.number(),
-        documentation: request.include_documentation.then(|| def.doc.to_owned()),
+        documentation: request.include_documentation.then(|| def.documentation()),
     }
 }
 
 fn unless_secret(def: &ConfigDef, value: Option<String>) -> Option<String> {
-    if def.sensitive { None } else { value }
+    if def.is_sensitive() { None } else { value }
 }
 
 /// Returns the rejection of a resource whose settings the client may not change. The controller rejects unknown types.

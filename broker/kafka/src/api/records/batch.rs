@@ -248,7 +248,8 @@ fn check_records(
 
 #[cfg(test)]
 mod tests {
-    use highwater_core::config::{find, table};
+    use highwater_core::config::Settings;
+    use highwater_core::config::describe::BrokerSettings;
     use highwater_protocol::records::batch::verify_crc;
     use highwater_protocol::records::builder::BatchBuilder;
     use highwater_protocol::records::record::Record;
@@ -259,9 +260,8 @@ mod tests {
     const HOUR: i64 = 3_600_000;
 
     fn config(settings: &[(&str, &str)]) -> TopicConfig {
-        let default = |name: &str| find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default();
-        let set = |name: &str| settings.iter().find(|(set, _)| *set == name).map(|(_, value)| *value);
-        TopicConfig::from_values(&|name| set(name).unwrap_or(default(name)).to_owned(), 0)
+        let own = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        TopicConfig::of(&own, BrokerSettings::at_start(&Settings::new()))
     }
 
     /// Builds a batch with these timestamps, whose header claims `claimed` as the newest.

@@ -1,6 +1,8 @@
 //! Tests the bucket before a request chooses it, or begins to rely on it.
 
 use highwater_bucket::url::BucketUrl;
+use highwater_core::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
+use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_services::base::actions::Actions;
 use highwater_services::bucket::{Buckets, Choice};
@@ -38,15 +40,15 @@ impl BucketTest {
         let value = setting.value.trim();
         let choice = match (ResourceType::from_number(setting.resource_type), setting.name) {
             // The controller rejects a folder, and no client may have a node write to one of its choice.
-            (Some(ResourceType::Broker), "remote.bucket") if !is_folder(value) => {
+            (Some(ResourceType::Broker), name) if name == REMOTE_BUCKET.name() && !is_folder(value) => {
                 Choice { url: value.to_owned(), ..self.choice_so_far(buckets) }
             }
-            (Some(ResourceType::Broker), "remote.region") => {
+            (Some(ResourceType::Broker), name) if name == REMOTE_REGION.name() => {
                 Choice { region: value.to_owned(), ..self.choice_so_far(buckets) }
             }
-            (Some(ResourceType::Topic), "remote.storage.enable") if value.eq_ignore_ascii_case("true") => {
-                let current = image.settings(ResourceType::Topic, setting.resource).get(setting.name);
-                if buckets.has_passed() || current.is_some_and(|current| current.trim().eq_ignore_ascii_case("true")) {
+            (Some(ResourceType::Topic), name) if name == REMOTE_STORAGE_ENABLE.name() => {
+                let turns_on = REMOTE_STORAGE_ENABLE.parse(value) == Some(true) && !image.is_tiered(setting.resource);
+                if !turns_on || buckets.has_passed() {
                     return;
                 }
                 self.choice_so_far(buckets)
@@ -60,9 +62,9 @@ impl BucketTest {
     /// Adds a resource whose `remote.bucket` is removed, so that the node's own may come into force.
     pub(crate) fn add_unset(&mut self, buckets: &Buckets, position: usize, resource_type: i8, resource: &str) {
         let is_cluster = ResourceType::from_number(resource_type) == Some(ResourceType::Broker) && resource.is_empty();
-        let url = buckets.own_url();
-        if is_cluster && !url.is_empty() && url != buckets.choice().url {
-            self.choice = Some(Choice { url: url.to_owned(), ..self.choice_so_far(buckets) });
+        let Some(url) = buckets.own_url() else { return };
+        if is_cluster && url != buckets.choice().url {
+            self.choice = Some(Choice { url, ..self.choice_so_far(buckets) });
             self.resources.push(position);
         }
     }

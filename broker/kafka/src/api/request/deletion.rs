@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use highwater_core::config::declared::broker::DELETE_TOPIC_ENABLE;
 use highwater_core::controller::{Reply, Request};
 use highwater_features::backup::{back_up_last, gets_last_backup};
 use highwater_protocol::acl::Operation;
@@ -50,7 +51,7 @@ pub(crate) fn begin(
     let denied = take_undeletable(context, &mut request);
     let named = request.topic_names.iter().map(|name| (Some(name.clone()), Uuid::nil()));
     let all: Vec<_> = named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect();
-    if shell.setting("delete.topic.enable") == "false" {
+    if !shell.node.setting(DELETE_TOPIC_ENABLE) {
         return Deletion::Rejected(all_rejected(all, ErrorCode::TopicDeletionDisabled, denied));
     }
     if !has_time(request.timeout_ms) {

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::config::declared::broker::{AUTO_CREATE_TOPICS_ENABLE, NUM_PARTITIONS};
 use highwater_core::controller::image::{Image, Partition, Topic};
 use highwater_core::controller::topics::{check_topic_name, is_internal};
 use highwater_core::controller::{Reply, Request};
@@ -81,7 +82,7 @@ fn answer_after_transfers(context: &RequestContext, request: MetadataRequest) ->
 
 /// Charges the client for new topics. Above its quota they stay unknown, and the client asks again.
 fn fits_quota(context: &RequestContext, topics: usize) -> bool {
-    let partitions: usize = context.shell.setting("num.partitions").trim().parse().unwrap_or(1);
+    let partitions = context.shell.node.setting(NUM_PARTITIONS).unsigned_abs() as usize;
     context.reject_mutations(topics.saturating_mul(partitions), 0).is_none()
 }
 
@@ -164,8 +165,7 @@ fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest)
 
 /// Whether a request creates the topics that it names and that do not exist.
 fn creates_topics(context: &RequestContext, request: &MetadataRequest) -> bool {
-    (request.allow_auto_topic_creation || context.version < 4)
-        && context.shell.setting("auto.create.topics.enable") == "true"
+    (request.allow_auto_topic_creation || context.version < 4) && context.shell.node.setting(AUTO_CREATE_TOPICS_ENABLE)
 }
 
 fn may_create(rights: &Rights<'_>, name: &str) -> bool {

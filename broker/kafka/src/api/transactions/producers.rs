@@ -1,6 +1,7 @@
 //! Idempotent producers: InitProducerId (key 22) assigns ids from blocks that the controller allocates,
 //! DescribeProducers (61) shows the producers that a partition remembers.
 
+use highwater_core::config::declared::broker::TRANSACTION_MAX_TIMEOUT_MS;
 use highwater_core::controller::topics::check_topic_name;
 use highwater_core::controller::{self, PRODUCER_ID_BLOCK};
 use highwater_core::data;
@@ -30,7 +31,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
         return context.respond(&init_failed(ErrorCode::InvalidRequest));
     }
-    let longest = context.shell.setting("transaction.max.timeout.ms").parse().unwrap_or(i32::MAX);
+    let longest = context.shell.node.setting(TRANSACTION_MAX_TIMEOUT_MS);
     if request.transactional_id.is_some() && !(1..=longest).contains(&request.transaction_timeout_ms) {
         return context.respond(&init_failed(ErrorCode::InvalidTransactionTimeout));
     }

@@ -7,7 +7,7 @@ use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupLis
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{Position, reset_offsets};
 use highwater_common::{subscription, wording};
-use highwater_core::config::table;
+use highwater_core::config::{ConfigDef, table};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -259,8 +259,7 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
     let mut settings = caller.client().await?.admin().describe_group_configs(required(&query, "group")?).await?;
     settings.retain(|setting| ["share.", "errors."].iter().any(|prefix| setting.name.starts_with(prefix)));
     for setting in &mut settings {
-        let known = table::GROUP.iter().find(|known| known.name == setting.name);
-        setting.documentation = known.map(|known| known.doc.to_owned());
+        setting.documentation = table::GROUP.find(&setting.name).map(ConfigDef::documentation);
     }
     Ok(describe_settings(settings))
 }

@@ -139,7 +139,7 @@ fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> Value {
         "bytes": bytes,
         "local_records": local_records,
         "remote_bytes": logs.remote.bytes_of(&topic.name),
-        "cleanup": config.as_ref().map(|config| Vec::from_iter(config.cleanup_policy.iter().cloned()).join(", ")),
+        "cleanup": config.as_ref().map(|config| config.cleanup_policy.to_string().replace(',', ", ")),
         "retention_ms": config.as_ref().map(|config| config.retention_ms),
         "retention_bytes": config.as_ref().map(|config| config.retention_bytes),
     })
