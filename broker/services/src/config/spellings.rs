@@ -19,8 +19,9 @@ enum Source {
 fn outcome(source: Source, setting: &ConfigDef, value: &str) -> Result<String, String> {
     let given = read(source, setting.name, value).map(|given| RawConfig::default().overridden_by(given));
     let config = format!("{:?}", given.and_then(Config::resolve).map_err(|error| error.to_string())?);
-    // The letter case of a path, a name or a password is part of it, and the node keeps it.
-    Ok(if is_free_text(setting) { config.to_lowercase() } else { config })
+    // The letter case of a path, a name or a password is part of it. The node keeps it, and that of an exponent, too.
+    let keeps_case = is_free_text(setting) || setting.kind == ConfigType::Double;
+    Ok(if keeps_case { config.to_lowercase() } else { config })
 }
 
 fn read(source: Source, name: &str, value: &str) -> Result<RawConfig, ConfigError> {

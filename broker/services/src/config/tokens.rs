@@ -156,9 +156,9 @@ mod tests {
     fn kafkas_settings_say_which_tokens_are_good() {
         let of_listener = format!("listener.name.outside.oauthbearer.{AUDIENCE}");
         let found = read(&[
-            (KEYS, "https://id.example/realms/shop/certs"),
-            (ISSUER, "https://id.example/realms/shop"),
-            (AUDIENCE, "other"),
+            (KEYS.name(), "https://id.example/realms/shop/certs"),
+            (ISSUER.name(), "https://id.example/realms/shop"),
+            (AUDIENCE.name(), "other"),
             (&of_listener, "kafka, events"),
         ])
         .expect("good");
@@ -174,20 +174,21 @@ mod tests {
             ("sasl.oauthbearer.allow.unverified.issuer", "true"),
         ];
         for address in ["file:///keys.json", "file:/keys.json"] {
-            let found = read(&[&unverified[..], &[(KEYS, address)]].concat()).expect("good");
+            let found = read(&[&unverified[..], &[(KEYS.name(), address)]].concat()).expect("good");
             assert_eq!(found.keys, KeySource::File("/keys.json".into()));
         }
     }
 
     #[test]
     fn tokens_that_anyone_could_write_are_not_accepted() {
-        let (keys, issuer, audience) = ((KEYS, "file:///keys.json"), (ISSUER, "a"), (AUDIENCE, "b"));
+        let (keys, issuer, audience) =
+            ((KEYS.name(), "file:///keys.json"), (ISSUER.name(), "a"), (AUDIENCE.name(), "b"));
         for (kafka, reason) in [
             (&[issuer, audience][..], "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url"),
             (&[keys, audience], "set sasl.oauthbearer.expected.issuer"),
             (&[keys, issuer], "set sasl.oauthbearer.expected.audience"),
-            (&[(KEYS, "http://id.example/certs"), issuer, audience], "does not begin with https:// or file:///"),
-            (&[keys, issuer, audience, (VALIDATOR, "a.B")], "a.B cannot be loaded"),
+            (&[(KEYS.name(), "http://id.example/certs"), issuer, audience], "does not begin with https:// or file:///"),
+            (&[keys, issuer, audience, (VALIDATOR.name(), "a.B")], "a.B cannot be loaded"),
             (&[keys, issuer, audience, ("sasl.oauthbearer.clock.skew.seconds", "-1")], "-1 is not a number from 0"),
         ] {
             let error = read(kafka).expect_err(reason);
@@ -200,8 +201,12 @@ mod tests {
     fn the_login_module_names_the_ca_of_the_provider() {
         let module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
                       ssl.truststore.location=\"/provider.p12\" ssl.truststore.password=\"of module\";";
-        let listener =
-            [(KEYS, "https://id.example"), (ISSUER, "a"), (AUDIENCE, "b"), ("ssl.truststore.location", "/ca")];
+        let listener = [
+            (KEYS.name(), "https://id.example"),
+            (ISSUER.name(), "a"),
+            (AUDIENCE.name(), "b"),
+            ("ssl.truststore.location", "/ca"),
+        ];
         assert_eq!(read(&listener).expect("good").authorities, Some(PemSource::File("/ca".into(), "ca.crt")));
         for key in ["listener.name.outside.oauthbearer.sasl.jaas.config", "sasl.jaas.config"] {
             let found = read(&[&listener[..], &[(key, module)]].concat()).expect("good");
