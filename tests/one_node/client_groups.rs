@@ -616,6 +616,31 @@ async fn the_command_line_is_a_member_and_leaves_at_a_signal() {
     }
 }
 
+/// A group that began at the end also began at the end of an added partition, and so missed its first records.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_that_begins_at_the_end_reads_added_partitions_whole() {
+    for protocol in BOTH {
+        let mut fixture = TopicForGroups::new().await;
+        fixture.send(1).await;
+        let reader = Reader::start(fixture.consumer(protocol).start_from(StartFrom::Latest)).await;
+        let mut expected: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 1)).collect();
+        wait::until_async("it is at the end", DEADLINE, async || fixture.committed().await == expected).await;
+        reader.close().await;
+
+        fixture.node.restart();
+        fixture.client = fixture.node.client().await;
+        fixture.client.admin().create_partitions(TOPIC, PARTITIONS + 1, false).await.expect("adds one");
+        let first = Record::new(TOPIC).partition(PARTITIONS).value("first");
+        fixture.client.producer().build().send(first).await.expect("is written");
+
+        let reader = Reader::start(fixture.consumer(protocol).start_from(StartFrom::Latest)).await;
+        expected.insert(PARTITIONS, 1);
+        wait::until_async("it is at the end again", DEADLINE, async || fixture.committed().await == expected).await;
+        assert_eq!(reader.seen(), [(PARTITIONS, 0)].into(), "{protocol:?}");
+        reader.close().await;
+    }
+}
+
 /// When a topic was recreated, an offset that equalled the last one of the old topic was not committed, and its records
 /// were read again.
 #[tokio::test(flavor = "multi_thread")]

@@ -50,6 +50,8 @@ fn records_survive_encoding() {
     value_comes_back::<ConsumerGroupCurrentMemberAssignmentValue>();
     key_comes_back::<ConsumerGroupRegularExpressionKey>();
     value_comes_back::<ConsumerGroupRegularExpressionValue>();
+    key_comes_back::<PartitionCountKey>();
+    value_comes_back::<PartitionCountValue>();
     key_comes_back::<TransactionLogKey>();
     value_comes_back::<TransactionLogValue>();
     key_comes_back::<QueueKey>();

@@ -63,6 +63,9 @@ const PROVIDER_TOKENS_LEVEL: i16 = 16;
 const SAFE_QUEUES_LEVEL: i16 = 17;
 /// The newest level of this release.
 const HIGHEST_LEVEL: i16 = 17;
+/// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
+/// out of their snapshots.
+const PARTITION_COUNTS_LEVEL: i16 = 17;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
@@ -177,6 +180,11 @@ impl Image {
         }
         let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
         Err(Rejection::new(ErrorCode::UnsupportedVersion, format!("this needs {FORMATS} {level}: {advice}")))
+    }
+
+    /// Whether all brokers know the records with the partition counts of a group's topics.
+    pub(crate) fn has_partition_counts(&self) -> bool {
+        self.has_formats(PARTITION_COUNTS_LEVEL)
     }
 
     /// Whether all brokers know the records of unfinished ranges.

@@ -6,6 +6,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_describe_response::DescribedGroup as DescribedConsumerGroup;
 use highwater_protocol::message::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use highwater_protocol::message::list_groups_response::ListedGroup;
+use highwater_protocol::message::offset_delete_request::OffsetDeleteRequestTopic;
 use highwater_protocol::message::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::offset_fetch_response::{OffsetFetchResponseGroup, OffsetFetchResponsePartitions};
@@ -49,15 +50,18 @@ impl GroupMachine {
     }
 
     pub(super) fn fetch_offsets(
-        &self,
+        &mut self,
         request: &OffsetFetchRequestGroup,
         requires_stable: bool,
         image: &Image,
     ) -> OffsetFetchResponseGroup {
-        let verdict = match self.groups.get(&request.group_id) {
+        let mut verdict = match self.groups.get(&request.group_id) {
             Some(Group::Consumer(group, _)) => group.check_fetch(request.member_id.as_deref(), request.member_epoch),
             Some(Group::Classic(_) | Group::Share(_)) | None => Ok(()),
         };
+        if verdict.is_ok() && self.holds_back(request, image) {
+            verdict = Err(ErrorCode::CoordinatorLoadInProgress);
+        }
         if let Err(code) = verdict {
             return OffsetFetchResponseGroup {
                 group_id: request.group_id.clone(),
@@ -150,12 +154,24 @@ impl GroupMachine {
         if self.generations.contains_key(id) {
             out.changes.push(Change::group(id, None));
         }
+        out.changes.extend(self.partition_counts.delete_group(id));
     }
 
     /// Returns a tombstone for an offset, if it exists or is about to.
     fn delete_offset(&self, group: &str, topic: &str, partition: i32) -> Option<Change> {
         let exists = self.offsets.has(group, topic, partition) || self.pending.has(group, topic, partition);
         exists.then(|| Change::offset(&offsets::key(group, topic, partition), None))
+    }
+
+    /// Returns a tombstone for a partition count if a request deletes all offsets in its topic. The group has stopped
+    /// reading that topic, and must not get offsets there when it grows.
+    fn delete_partition_count(&self, group: &str, topic: &OffsetDeleteRequestTopic) -> Option<Change> {
+        if !self.partition_counts.has(group, &topic.name) {
+            return None;
+        }
+        let deleted: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.partition_index).collect();
+        let deletes_all = self.offsets.partitions(group, &topic.name).all(|partition| deleted.contains(&partition));
+        deletes_all.then(|| Change::partition_count(group, &topic.name, None))
     }
 
     pub(super) fn delete_offsets(
@@ -178,7 +194,9 @@ impl GroupMachine {
         let is_read = |topic: &str| subscribed.as_ref().is_none_or(|topics| topics.contains(topic));
         let tombstones = request.topics.iter().filter(|topic| !is_read(&topic.name)).flat_map(|topic| {
             let partitions = topic.partitions.iter();
-            partitions.filter_map(|partition| self.delete_offset(id, &topic.name, partition.partition_index))
+            let offsets =
+                partitions.filter_map(|partition| self.delete_offset(id, &topic.name, partition.partition_index));
+            offsets.chain(self.delete_partition_count(id, topic))
         });
         match records::within_limit(tombstones, max_bytes) {
             None => return rejection(ErrorCode::MessageTooLarge),

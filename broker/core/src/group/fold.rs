@@ -20,6 +20,7 @@ impl GroupMachine {
                 self.pending.replace(&key, Offset(i64::MAX));
                 self.offsets.fold(key, value);
             }
+            DecodedRecord::PartitionCount(key, value) => self.partition_counts.fold(key, value),
             DecodedRecord::Group(id, value) => {
                 self.fold_and_count(id, |machine, id| machine.fold_generation(id, value))
             }

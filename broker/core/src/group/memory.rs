@@ -51,7 +51,8 @@ impl GroupMachine {
         // A follower lacks the classic groups, but needs the room for them once it leads.
         let groups = self.groups.len().max(self.offsets.group_count()).max(self.generations.len());
         let member_bytes = self.membership_bytes + self.soft.unrecorded.total_bytes;
-        groups * GROUP_BYTES + member_bytes + self.offsets.bytes() + self.queues.bytes()
+        let offset_bytes = self.offsets.bytes() + self.partition_counts.bytes();
+        groups * GROUP_BYTES + member_bytes + offset_bytes + self.queues.bytes()
     }
 
     /// Runs `fold`, and counts what it changes in the members of a group.

@@ -10,8 +10,10 @@
 //! Every request of a member is dispatched once, by the type of its group ([`members`]). A group has one type at a time,
 //! and can change it while it has members ([`migrate`]).
 //!
-//! Offsets that a transaction is about to commit are part of the state, too ([`pending_offsets`]).
+//! Offsets that a transaction is about to commit are part of the state, too ([`pending_offsets`]). So are the
+//! partition counts by which a group begins at the first record of an added partition ([`added_partitions`]).
 
+mod added_partitions;
 mod admin;
 mod backup;
 mod classic;
@@ -24,6 +26,7 @@ mod migrate;
 mod mirror;
 mod offset_expiry;
 mod offsets;
+mod partition_counts;
 mod pending_offsets;
 mod place;
 mod record_memory;
@@ -51,6 +54,7 @@ use self::consumer::{ConsumerGroup, ConsumerSoftState};
 pub use self::consumer::{ConsumerHeartbeat, compile as compile_regex};
 use self::memory::UnrecordedMembers;
 use self::offsets::Offsets;
+use self::partition_counts::PartitionCounts;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
 pub use self::place::partition_of;
 use self::records::DecodedRecord;
@@ -146,6 +150,7 @@ pub struct GroupMachine {
     /// The estimated memory of those generations, and of the members of other groups.
     membership_bytes: usize,
     offsets: Offsets,
+    partition_counts: PartitionCounts,
     queues: StoredQueues,
     transactions: Transactions,
     pending: PendingOffsets,
@@ -167,6 +172,8 @@ struct GroupSoftState {
     image: Arc<Image>,
     /// Deleted topics whose offsets still exist.
     deleted_topics: BTreeSet<(String, Uuid)>,
+    /// The groups that lack the partition count of a topic, or whose topics have grown.
+    outdated_counts: BTreeSet<String>,
     /// The share groups that have members.
     shares: BTreeMap<String, ShareSoftState>,
     sweeps: Sweeps,
@@ -186,7 +193,11 @@ impl Machine for GroupMachine {
         self.soft.type_change = None;
         match request {
             Request::Join(join) => self.join(join, token, at, &mut decision),
-            Request::Sync(request) => self.sync(request, token, at, &mut decision),
+            Request::Sync(request) => {
+                let id = request.group_id.clone();
+                self.sync(request, token, at, &mut decision);
+                self.count_assigned_topics(&id, at, &mut decision);
+            }
             Request::Heartbeat(request) => {
                 let code = self.heartbeat(&request, at);
                 let response = HeartbeatResponse { error_code: code.number(), ..HeartbeatResponse::default() };
@@ -199,6 +210,7 @@ impl Machine for GroupMachine {
             Request::ConsumerHeartbeat(heartbeat) => {
                 let response = self.consumer_heartbeat(&heartbeat, at, &mut decision);
                 decision.reply(token, Reply::ConsumerHeartbeat(response));
+                self.count_assigned_topics(&heartbeat.request.group_id, at, &mut decision);
             }
             Request::DescribeConsumer(group) => {
                 decision.reply(token, Reply::DescribeConsumer(self.describe_consumer(group, at)));
@@ -289,6 +301,9 @@ impl Machine for GroupMachine {
             Request::UpdateCluster => {
                 self.update_cluster(&at.cluster.image);
                 self.delete_offsets_of_deleted_topics(&mut decision);
+                if decision.changes.is_empty() {
+                    self.update_counts(at, &mut decision);
+                }
                 decision.reply(token, Reply::ClusterUpdated);
             }
         }
@@ -314,6 +329,9 @@ impl Machine for GroupMachine {
         }
         if decision.changes.is_empty() {
             self.delete_offsets_of_deleted_topics(&mut decision);
+        }
+        if decision.changes.is_empty() {
+            self.update_counts(at, &mut decision);
         }
         if decision.changes.is_empty() && self.soft.sweeps.deadline().is_some_and(|due| due <= at.now) {
             self.sweep(at, &mut decision);
@@ -352,12 +370,13 @@ impl Machine for GroupMachine {
         }
 
         // These come last: only a group without a record of its own is a simple one.
-        for id in self.offsets.groups().chain(self.pending.groups()) {
+        for id in self.offsets.groups().chain(self.pending.groups()).chain(self.partition_counts.groups()) {
             self.groups.entry(id.clone()).or_insert_with(|| Group::Classic(ClassicGroup::simple(id)));
         }
 
         self.soft.next_offset_expiry = Some(at.now.after_ms(at.cluster.group_config.offsets_check_interval_ms));
         self.soft.image = Arc::clone(&at.cluster.image);
+        self.find_outdated_counts(&at.cluster.image);
         self.resume_sweeps(&at.cluster.image);
         self.resume_reminders(at);
     }
@@ -378,10 +397,11 @@ impl Machine for GroupMachine {
     fn deadline(&self) -> Option<Monotonic> {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
+        let outdated_counts = (!self.soft.outdated_counts.is_empty()).then_some(Monotonic(0));
         let offset_expiry = if self.groups.is_empty() { None } else { self.soft.next_offset_expiry };
         let verifications = self.verifications.deadline();
         let sweeps = self.soft.sweeps.deadline();
-        [groups, deleted_topics, offset_expiry, verifications, sweeps, self.soft.next_reminder]
+        [groups, deleted_topics, outdated_counts, offset_expiry, verifications, sweeps, self.soft.next_reminder]
             .into_iter()
             .flatten()
             .min()
@@ -443,6 +463,7 @@ impl Machine for GroupMachine {
         let shares = self.groups.iter().filter_map(|(id, group)| Some(group.as_share()?.records(id))).flatten();
         let shares = shares.chain(self.queues.records());
         let changes = generations.chain(consumers).chain(shares).chain(self.offsets.all());
+        let changes = changes.chain(self.partition_counts.all());
 
         // Messages in a row decode as one. A list of all records would take more memory than the state itself.
         let mut write = |part: Snapshot| part.encode(out).expect("writing to a vector cannot fail");
@@ -602,6 +623,10 @@ impl GroupMachine {
             for soft in self.soft.shares.values_mut() {
                 soft.is_hash_current = false;
             }
+        }
+
+        if !changed.is_empty() || !before.has_partition_counts() {
+            self.find_outdated_counts(image);
         }
 
         self.soft.deleted_topics.extend(deleted.into_iter().map(|topic| (topic.name.clone(), topic.id)));

@@ -75,6 +75,19 @@ impl GroupMachine {
             out.changes.extend(expired);
             if has_none && is_unused && !self.pending.has_group(&id) {
                 self.delete_group(&id, out);
+            } else {
+                self.expire_partition_counts(&id, &since, out);
+            }
+        }
+    }
+
+    /// Deletes a group's partition counts for the topics in which it has neither subscribers nor offsets.
+    fn expire_partition_counts(&self, id: &str, since: &RetentionStart, out: &mut Decision) {
+        for topic in self.partition_counts.topics(id) {
+            let is_subscribed = matches!(since, RetentionStart::Unsubscribed(subscribed) if subscribed.contains(topic));
+            let has_offsets = self.offsets.partitions(id, topic).next().is_some();
+            if !is_subscribed && !has_offsets && out.changes.len() < MAX_CHANGES_PER_BATCH {
+                out.changes.push(Change::partition_count(id, topic, None));
             }
         }
     }

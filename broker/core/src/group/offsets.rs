@@ -100,6 +100,12 @@ impl Offsets {
         topics.map(|(name, partitions)| (name.as_str(), partitions.len()))
     }
 
+    /// Returns the partitions of a topic in which a group has offsets.
+    pub(super) fn partitions(&self, group: &str, topic: &str) -> impl Iterator<Item = i32> {
+        let offsets = self.by_group.get(group).and_then(|topics| topics.get(topic));
+        offsets.into_iter().flat_map(TopicOffsets::keys).copied()
+    }
+
     /// Returns when each offset of a group was committed.
     pub(super) fn commit_times(&self, group: &str) -> impl Iterator<Item = i64> {
         let topics = self.by_group.get(group).into_iter().flat_map(GroupOffsets::values);

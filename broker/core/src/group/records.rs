@@ -1,8 +1,9 @@
-//! The records of the group machine's log, in Apache Kafka's formats except for those of share groups.
+//! The records of the group machine's log, in Apache Kafka's formats except for share groups and partition counts.
 
 use bytes::Bytes;
 use highwater_protocol::coordinator_record::{
-    GroupMetadataKey, GroupMetadataValue, Key, OffsetCommitKey, OffsetCommitValue, kind,
+    GroupMetadataKey, GroupMetadataValue, Key, OffsetCommitKey, OffsetCommitValue, PartitionCountKey,
+    PartitionCountValue, kind,
 };
 
 use super::consumer::ConsumerRecord;
@@ -15,10 +16,13 @@ const GROUP_VERSION: i16 = 3;
 const OFFSET_VERSION: i16 = 4;
 /// The version with an expiry time.
 const EXPIRING_OFFSET_VERSION: i16 = 1;
+/// The only version of a partition count.
+const PARTITION_COUNT_VERSION: i16 = 0;
 
 /// A decoded record.
 pub(super) enum DecodedRecord {
     Offset(OffsetCommitKey, Option<OffsetCommitValue>),
+    PartitionCount(PartitionCountKey, Option<PartitionCountValue>),
     Group(String, Option<GroupMetadataValue>),
     /// A record of the consumer group with this id.
     Consumer(String, ConsumerRecord),
@@ -40,9 +44,15 @@ impl Change {
         Self::new(key, value.map(|value| (value, version)))
     }
 
+    pub(super) fn partition_count(group: &str, topic: &str, value: Option<&PartitionCountValue>) -> Self {
+        let key = PartitionCountKey { group_id: group.to_owned(), topic: topic.to_owned() };
+        Self::new(&key, value.zip(Some(PARTITION_COUNT_VERSION)))
+    }
+
     pub(super) fn decode(&self) -> DecodedRecord {
         match kind(&self.key) {
             Some(OffsetCommitKey::KIND) => DecodedRecord::Offset(self.decoded_key(), self.decoded_value()),
+            Some(PartitionCountKey::KIND) => DecodedRecord::PartitionCount(self.decoded_key(), self.decoded_value()),
             Some(GroupMetadataKey::KIND) => {
                 DecodedRecord::Group(self.decoded_key::<GroupMetadataKey>().group, self.decoded_value())
             }

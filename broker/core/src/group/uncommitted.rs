@@ -40,7 +40,7 @@ impl GroupMachine {
 }
 
 /// Returns the existing partitions that the members of a consumer group have.
-fn assigned_partitions<'a>(group: &Group, image: &'a Image) -> BTreeMap<(&'a str, i32), ClientDigest> {
+pub(super) fn assigned_partitions<'a>(group: &Group, image: &'a Image) -> BTreeMap<(&'a str, i32), ClientDigest> {
     let mut assigned = BTreeMap::new();
     match group {
         Group::Classic(group) if group.has_consumers() => {

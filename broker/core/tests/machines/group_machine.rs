@@ -33,7 +33,7 @@ use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::leave_group_request::MemberIdentity;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
-use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
+use highwater_protocol::message::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, CreatePartitionsRequest, CreateTopicsRequest,
@@ -522,9 +522,13 @@ impl Script for TestGroup {
                 coordinator_epoch: 1,
             })),
             "offsets" => {
+                let topics = command.value("topic").map(|name| {
+                    let partition_indexes = vec![int("partition", 0)];
+                    vec![OffsetFetchRequestTopics { name: name.to_owned(), partition_indexes, ..Default::default() }]
+                });
                 let request = OffsetFetchRequestGroup {
                     group_id: group,
-                    topics: None,
+                    topics,
                     member_id: command.value("member").map(str::to_owned),
                     member_epoch: int("epoch", -1),
                 };
@@ -564,6 +568,14 @@ impl Script for TestGroup {
             "elect" => self.elect(),
             "reload" => {
                 self.machine = GroupMachine::load(&saved(&self.machine)).expect("loads");
+                String::new()
+            }
+            // The machine sees the cluster at this level of `highwater.version`, until the next `see`.
+            "see-level" => {
+                let mut image = Image::clone(&self.controller.view());
+                let level = i16::try_from(number("level", 0)).expect("a level");
+                image.features.insert("highwater.version".to_owned(), level);
+                self.old_image = Some(Arc::new(image));
                 String::new()
             }
             "create-topic" => {
@@ -776,6 +788,22 @@ fn joined_text(joined: &JoinGroupResponse) -> String {
 #[test]
 fn transcripts() {
     transcript::check("group", TestGroup::new);
+}
+
+/// Each offset contains the group id, which may have 32 KiB. So those of many added partitions need several entries.
+#[test]
+fn the_offsets_of_added_partitions_fit_into_batches() {
+    let mut bench = TestGroup::new();
+    let group = "g".repeat(32_000);
+    let mut run = |line: &str| bench.run(&Command::parse(line));
+    run("create-topic t partitions=1");
+    run(&format!("consumer-heartbeat {group} member=a"));
+    run("create-partitions t partitions=71");
+
+    assert!(run("update-cluster").starts_with("#3 32 records\n"));
+    assert!(run(&format!("offsets {group} topic=t partition=70")).ends_with("CoordinatorLoadInProgress\n"));
+    assert_eq!(run("wait ms=0"), "#4 32 records\n#5 9 records\n");
+    assert_eq!(run(&format!("offsets {group}")).matches(" at 0 ").count(), 70);
 }
 
 /// Each tombstone contains the group id, which may have 32 KiB. A small request that named one offset repeatedly, or a
