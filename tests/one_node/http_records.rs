@@ -408,15 +408,16 @@ fn an_event_source_gets_each_id_with_an_event() {
     assert!(matches!(&fixture.http.get(path).block()[..], [line] if line.starts_with("id: ")));
 }
 
+/// A tail from the first record jumped to the end when its reader was slow. Most programs never saw the `gap` event.
 #[test]
-fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
+fn a_slow_reader_of_a_tail_gets_a_gap_only_if_it_allows_that() {
     const RECORDS: i64 = 24;
     let mut fixture = HttpTopic::start(1);
     // JSON needs six bytes for each, so these are more than the sockets hold.
     let value = "\u{1}".repeat(100_000);
     (0..RECORDS).for_each(|number| fixture.write(0, Compression::None, [number], &value));
-    let has_gap = |is_lossless: bool, busy_reads: usize| {
-        let mut tail = fixture.http.get(&format!("/v1/tail?topic=t&from=earliest&lossless={is_lossless}"));
+    let has_gap = |options: &str, busy_reads: usize| {
+        let mut tail = fixture.http.get(&format!("/v1/tail?topic=t&from=earliest{options}"));
         // The reader is busy with reads that find nothing.
         for _ in 0..busy_reads {
             fixture.http.get(&format!("{READ}?from=latest&wait_ms=3000")).json(200);
@@ -433,6 +434,7 @@ fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
     };
 
     // A slow host takes longer to fill the sockets.
-    let busy_reads = [1, 3, 9].into_iter().find(|reads| has_gap(false, *reads)).expect("a slow reader gets a gap");
-    assert!(!has_gap(true, busy_reads));
+    let busy_reads =
+        [1, 3, 9].into_iter().find(|reads| has_gap("&lossless=false", *reads)).expect("a slow reader gets a gap");
+    assert!(!has_gap("", busy_reads));
 }

@@ -99,7 +99,7 @@ pub(super) const HTTP_LEADER_RETRY: Duration = Duration::from_millis(50);
 /// Bytes of Server-Sent Events that wait for one reader, and the longest pause in a stream, which proxies must not close.
 pub(super) const EVENT_BYTES: usize = 1 << 20;
 pub(super) const EVENT_KEEPALIVE: Duration = Duration::from_secs(15);
-/// Tails of a node, the partitions that one may ask for, and how long its reader may hold it up before it skips records.
+/// Tails of a node, the partitions that one may ask for, and how long a reader that allows gaps may hold it up.
 pub(super) const TAILS: usize = 1000;
 pub(super) const TAIL_PARTITIONS: usize = 1000;
 pub(super) const TAIL_SKIP_TIME: Duration = Duration::from_secs(1);

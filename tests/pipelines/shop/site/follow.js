@@ -3,7 +3,7 @@ import { NODES } from "./nodes.js";
 
 export function follow(onEvent, onState) {
   const seen = new Set();
-  const query = new URLSearchParams({ topic: "tagged", lossless: true });
+  const query = new URLSearchParams({ topic: "tagged" });
 
   function connect(attempt) {
     const tail = new EventSource(`${NODES[attempt % NODES.length]}/v1/tail?${query}`);

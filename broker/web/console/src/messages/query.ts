@@ -29,6 +29,7 @@ function position({ start, at = "" }: MessageQuery): Query {
 export function readAddress(topic: string, query: MessageQuery, options: Query): string {
   const { start, partition, text, key, header, where } = query;
   const shared = { partition, text, key, header, where, ...options };
-  if (start === "live") return `../v1/tail${queryText({ topic, ...shared })}`;
+  // The live view keeps only the newest records, and counts the others.
+  if (start === "live") return `../v1/tail${queryText({ topic, lossless: "false", ...shared })}`;
   return `${topicAddress(topic)}/search${queryText({ ...position(query), ...shared })}`;
 }

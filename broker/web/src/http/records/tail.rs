@@ -81,7 +81,7 @@ pub(in crate::http) async fn tail(
         filter,
         format,
         is_event_source: is_event_source(&headers),
-        is_lossless: query.choose("lossless", &[("true", true), ("false", false)])?.unwrap_or(false),
+        is_lossless: query.choose("lossless", &[("true", true), ("false", false)])?.unwrap_or(true),
         has_all_partitions: query.all("partition").all(|list| list.trim().is_empty()),
         topics,
         image: Weak::new(),
@@ -150,6 +150,7 @@ struct Tail {
     reader: Arc<RecordReader>,
     filter: Arc<Filter>,
     format: Format,
+    /// Whether it waits for a slow reader. It skips records only if the caller has asked for that.
     is_lossless: bool,
     is_event_source: bool,
     topics: Vec<Arc<Topic>>,
@@ -517,7 +518,7 @@ impl Tail {
         Ok(())
     }
 
-    /// Sends the events. If the reader is too slow, all partitions skip to their ends.
+    /// Sends the events. If the reader is too slow and allows gaps, all partitions skip to their ends.
     async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
         self.add_id();
         if self.behind.is_empty() {
@@ -549,7 +550,7 @@ impl Tail {
         if self.events.len() == 0 && self.is_event_source {
             self.events.named("position", &json!({}));
         }
-        let offsets = self.partitions.iter().map(|tail| (&tail.partition, tail.next.unwrap_or(UNKNOWN)));
+        let offsets = self.partitions.iter().map(|tail| (&tail.partition, tail.resume_offset()));
         self.events.id(&Cursor::of(offsets).to_string());
     }
 }
@@ -559,6 +560,16 @@ impl PartitionTail {
         let next = if let Position::Offset(offset) = start { Some(offset) } else { None };
         let seek = next.is_none().then_some(start);
         Self { partition, next, seek, is_doubted: false, got_nothing: false, last_first: None, failure: None }
+    }
+
+    /// Returns its offset in a cursor. After a reconnect, [`UNKNOWN`] stands for `from`, which would skip the first
+    /// records of an added partition.
+    fn resume_offset(&self) -> i64 {
+        match (self.next, self.seek) {
+            (Some(next), _) => next,
+            (None, Some(Position::Earliest)) => 0,
+            (None, _) => UNKNOWN,
+        }
     }
 
     fn is_due(&self) -> bool {
