@@ -20,9 +20,9 @@ pub enum StartFrom {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Isolation {
     /// All of them, including those of open and aborted transactions.
-    #[default]
     ReadUncommitted = 0,
     /// Only those of committed transactions. A partition ends at the first record of its oldest open transaction.
+    #[default]
     ReadCommitted = 1,
 }
 

@@ -437,6 +437,54 @@ async fn an_offset_that_is_gone_is_told_and_left_behind() {
     fixture.assert_no_warning();
 }
 
+/// By default, a consumer began at the end, so a new group skipped all existing records. It also returned aborted ones.
+#[tokio::test(flavor = "multi_thread")]
+async fn by_default_a_consumer_returns_all_committed_records_and_no_others() {
+    let few = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")];
+    let node = TestNode::start(&[few[0], few[1], ("group.initial.rebalance.delay.ms", "0")]);
+    node.create_topic("t", 1, &[]);
+    let client = node.client().await;
+    let mut producer = client.producer().transactional("bank").build().await.expect("builds");
+    for value in ["first", "aborted", "last"] {
+        let transaction = producer.begin().await.expect("begins");
+        transaction.send(Record::new("t").value(value)).await.expect("is written");
+        if value == "aborted" { transaction.abort().await } else { transaction.commit().await }.expect("ends");
+    }
+
+    for builder in [client.consumer(), client.consumer().group("g")] {
+        let mut consumer = builder.topic("t").build().await.expect("builds");
+        assert_eq!(texts(&take(&mut consumer, 2).await), ["first", "last"]);
+    }
+}
+
+/// A consumer that had begun at the end went to the end again if it lost its position, and skipped existing records.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_consumer_begins_at_the_end_only_once() {
+    let fixture = ConnectedClient::with_topic("t", 1).await;
+    let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Latest);
+    let mut consumer = consumer.build().await.expect("builds");
+    let next_text = async |consumer: &mut Consumer| loop {
+        // It reports the lost position first.
+        if let Ok(record) = within("a record", consumer.next()).await.expect("a consumer does not end") {
+            break text(&record);
+        }
+    };
+
+    consumer.pause("t", 0).expect("is assigned");
+    send_numbers(&fixture.client.producer().build(), "t", 0, 0..10).await;
+    fixture.client.admin().delete_records("t", &[(0, 6)]).await.expect("trims");
+    consumer.resume("t", 0).expect("is assigned");
+    assert_eq!(next_text(&mut consumer).await, "6");
+
+    consumer.pause("t", 0).expect("is assigned");
+    let other = fixture.node.client().await;
+    other.admin().delete_topic("t").await.expect("is deleted");
+    other.admin().create_topic(NewTopic::new("t").partitions(1), false).await.expect("is created");
+    send_numbers(&other.producer().build(), "t", 0, 0..10).await;
+    consumer.resume("t", 0).expect("is assigned");
+    assert_eq!(next_text(&mut consumer).await, "0");
+}
+
 /// Offsets and epochs of a deleted topic were taken for those of the next one of that name, whose first records were skipped.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {

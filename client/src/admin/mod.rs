@@ -107,10 +107,11 @@ impl Client {
 
 impl Admin {
     pub(crate) fn new(client: Client) -> Self {
-        Self { client, isolation: Isolation::default() }
+        Self { client, isolation: Isolation::ReadUncommitted }
     }
 
-    /// Sets where partitions end for [`Admin::list_offsets`]: with [`Isolation::ReadCommitted`], at the last stable offset.
+    /// Sets where partitions end for [`Admin::list_offsets`]. By default they end at the high watermark. With
+    /// [`Isolation::ReadCommitted`] they end at the last stable offset, as they do for a consumer.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};

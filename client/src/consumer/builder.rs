@@ -68,7 +68,7 @@ impl ConsumerBuilder {
             client,
             worker: WorkerSettings::default(),
             assigned: Vec::new(),
-            start_from: Some(StartFrom::Latest),
+            start_from: Some(StartFrom::Earliest),
             starts: Vec::new(),
             fetch: Fetch::default(),
             isolation: Isolation::default(),
@@ -173,8 +173,7 @@ impl ConsumerBuilder {
         self
     }
 
-    /// Sets the start. The default is the end of the log. In a group it applies to partitions without a committed
-    /// offset.
+    /// Sets the start. The default is the first record. In a group it applies to partitions without a committed offset.
     pub fn start_from(mut self, start_from: StartFrom) -> Self {
         self.start_from = Some(start_from);
         self
@@ -204,7 +203,7 @@ impl ConsumerBuilder {
         self
     }
 
-    /// Sets whether records of open and aborted transactions are returned. By default they are.
+    /// Sets whether records of open and aborted transactions are returned. By default they are not.
     pub fn isolation(mut self, isolation: Isolation) -> Self {
         self.isolation = isolation;
         self

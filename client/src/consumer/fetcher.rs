@@ -449,8 +449,8 @@ impl Fetcher {
     /// Reports it.
     fn handle_recreated_topic(&mut self, requested: &PartitionFetch) {
         let Some(start) = self.reset_policy(requested) else { return };
-        // A configured start offset belonged to the old topic. Other starts are looked up again.
-        let begin = if matches!(start, StartFrom::Offset(_)) { 0 } else { -1 };
+        // A start offset and the end of the log belonged to the old topic. Other starts are looked up again.
+        let begin = if matches!(start, StartFrom::Offset(_) | StartFrom::Latest) { 0 } else { -1 };
         let has_started_over = self.finish_fetch(requested, |state| {
             state.seek(begin);
             // The offset was committed for the old topic.
@@ -652,17 +652,15 @@ fn by_partition(response: FetchResponse) -> HashMap<(String, i32), PartitionData
     found
 }
 
-/// Returns the offset at which to continue: the configured end of the log, otherwise the existing offset nearest to the
-/// position.
+/// Returns the offset at which to continue: the first one if the consumer began there, otherwise the existing offset
+/// nearest to the position. So the records that retention has left are never skipped.
 async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
-    match start {
-        StartFrom::Latest | StartFrom::Earliest => look_up_offset(admin, requested, start).await,
-        StartFrom::Offset(_) | StartFrom::Timestamp(_) => {
-            let first = look_up_offset(admin, requested, StartFrom::Earliest).await?;
-            let last = look_up_offset(admin, requested, StartFrom::Latest).await?;
-            Ok(requested.position.clamp(first, last.max(first)))
-        }
+    let first = look_up_offset(admin, requested, StartFrom::Earliest).await?;
+    if start == StartFrom::Earliest {
+        return Ok(first);
     }
+    let last = look_up_offset(admin, requested, StartFrom::Latest).await?;
+    Ok(requested.position.clamp(first, last.max(first)))
 }
 
 async fn look_up_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {

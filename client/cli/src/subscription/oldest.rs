@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use highwater_client::admin::ShareGroupOffset;
 use highwater_client::consumer::Fetch;
-use highwater_client::{Client, Result};
+use highwater_client::{Client, Isolation, Result};
 use highwater_common::assignment::assign_from;
 
 /// How long reading may delay the command.
@@ -32,7 +32,8 @@ async fn read(client: &Client, offsets: &[ShareGroupOffset], timestamps: &mut Ti
         return Ok(());
     }
     let fetch = Fetch { max_wait: FETCH_WAIT, max_partition_bytes: 16 << 10, ..Fetch::default() };
-    let mut builder = client.consumer().fetch(fetch);
+    // Only the timestamp is used. An open transaction must not hide the age of the lag.
+    let mut builder = client.consumer().fetch(fetch).isolation(Isolation::ReadUncommitted);
     for (ShareGroupOffset { topic, partition, .. }, start) in &behind {
         builder = assign_from(builder, topic, *partition, *start);
     }
