@@ -23,6 +23,7 @@ mod mirror;
 mod mirror_tokens;
 mod names;
 mod on_behalf;
+mod pipes;
 mod prefix_limits;
 mod queues;
 mod quotas;

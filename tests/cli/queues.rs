@@ -129,7 +129,7 @@ fn mistakes_with_share_groups_change_nothing() {
         (USAGE, &["consume", "jobs", "--share", "g", "--group", "g"][..], "cannot be used with"),
         (USAGE, &["consume", "jobs", "--share", "g", "-p", "0"], "cannot be used with"),
         (USAGE, &["consume", "jobs", "--share", "g", "-o", "1:2"], "cannot have an end"),
-        (USAGE, &["consume", "jobs", "--share", "g", "--committed"], "share.isolation.level=read_committed"),
+        (USAGE, &["consume", "jobs", "--share", "g", "--uncommitted"], "share.isolation.level=read_uncommitted"),
         (USAGE, &["consume", "jobs", "--share", "readers"], "is a consumer group"),
         (NOT_FOUND, &["consume", "job", "--share", "g"], "did you mean jobs?"),
         (USAGE, &["group", "reset", "readers", "--share", "-t", "jobs", "--to", "end"], "is a consumer group"),

@@ -40,10 +40,11 @@ async fn a_transaction_that_holds_up_a_topic_is_found_and_aborted() {
 
     let read = |flags: &[&str]| broker.consumed(&[&["orders", "--output", "lines"], flags].concat());
     let check_readers = |group| {
-        assert_eq!(read(&[]), "kept\nstuck\n");
+        assert_eq!(read(&[]), "kept\n");
+        assert_eq!(read(&["--uncommitted"]), "kept\nstuck\n");
+        assert_eq!(read(&["-X", "isolation.level=READ_UNCOMMITTED"]), "kept\nstuck\n");
         assert_eq!(read(&["--committed"]), "kept\n");
-        assert_eq!(read(&["-X", "isolation.level=READ_COMMITTED"]), "kept\n");
-        assert_eq!(read(&["--committed", "--group", group]), "kept\n");
+        assert_eq!(read(&["--group", group]), "kept\n");
     };
     let lag = || fields(&broker, &["group", "lag", "early"], &["offset", "end_offset", "lag"]);
     check_readers("early");
@@ -67,6 +68,34 @@ async fn a_transaction_that_holds_up_a_topic_is_found_and_aborted() {
     for command in [&["txn", "abort", "nope", "-y"][..], &["txn", "describe", "nope"], &["txn", "list", "-t", "nope"]] {
         assert!(broker.fails(NOT_FOUND, command).contains("nope"));
     }
+}
+
+/// `consume` printed aborted records, so the manual's way to copy a topic made a rolled-back payment a real one.
+#[tokio::test]
+async fn a_copy_of_a_topic_has_only_committed_records() {
+    let few = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")];
+    let broker = TestNode::start(&[few[0], few[1], ("group.initial.rebalance.delay.ms", "0")]);
+    broker.ok(&["topic", "create", "orders"], "");
+    let mut producer = broker.client().await.producer().transactional("bank").build().await.expect("builds");
+    written(&mut producer, "rolled back").await.abort().await.expect("aborts");
+    written(&mut producer, "paid").await.commit().await.expect("commits");
+    let open = written(&mut producer, "undecided").await;
+
+    let read = broker.ok(&["consume", "orders", "-e"], "");
+    broker.ok(&["produce", "copy", "--input", "json", "--create"], &read.stdout);
+    assert_eq!(broker.consumed(&["copy", "--output", "lines"]), "paid\n");
+
+    // Positions count back from the open transaction, and markers take offsets.
+    let cases = [("-e", "paid"), ("-e -o -2", "paid"), ("-e -o end", ""), ("-o @-1h:end", "paid"), ("-e -g g", "paid")];
+    for (options, printed) in cases {
+        let command = format!("consume orders -f %v {options}");
+        let done = broker.ok(&command.split(' ').collect::<Vec<_>>(), "");
+        assert_eq!(done.text(), printed, "{options}");
+        assert!(done.stderr.contains("orders-0 has an open transaction at offset 4"), "{options}: {}", done.stderr);
+    }
+    assert_eq!(broker.ok(&["consume", "orders", "-o", ":4"], "").stderr, "", "this range is complete");
+    broker.fails(USAGE, &["consume", "orders", "--uncommitted", "-X", "isolation.level=read_committed"]);
+    open.abort().await.expect("aborts");
 }
 
 #[tokio::test]

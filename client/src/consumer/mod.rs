@@ -1,6 +1,7 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
 pub(crate) mod aborted;
+mod ahead;
 mod builder;
 mod exact;
 mod fetcher;
@@ -137,10 +138,14 @@ impl Consumer {
     /// Waits up to `wait` for a record, and returns it at once with those that are already fetched, up to `limit` in
     /// all. Fails with [`Kind::Closed`] once the consumer has ended.
     pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
+        self.shared.mark_processed(&mut self.unprocessed);
+        self.take_records(limit, wait).await
+    }
+
+    async fn take_records(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
         let now = Instant::now();
         let deadline = now + wait.min(MAX_DURATION);
         let mut records = Vec::new();
-        self.shared.mark_processed(&mut self.unprocessed);
         // Not under the time limit, which could end meanwhile although there are records.
         if self.take_turn_to_yield(now) {
             self.shared.note_poll(now, false);

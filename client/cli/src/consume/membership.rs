@@ -1,27 +1,32 @@
 //! `consume --group`: prints the records of assigned partitions, commits their offsets, and leaves the group at a signal.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{
-    Client, Consumer, ConsumerBuilder, ConsumerRecord, ErrorCode, GroupProtocol, StartFrom, TopicPartition,
+    Client, Consumer, ConsumerBuilder, ConsumerRecord, ErrorCode, GroupProtocol, OffsetAndMetadata, StartFrom,
+    TopicPartition,
 };
 use highwater_common::position::Position;
 use tokio::time::Instant;
 
-use super::{ConsumeArguments, Limits, Printer};
+use super::outlet::Outlet;
+use super::stop::Stop;
+use super::{ConsumeArguments, Limits, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::output;
-use crate::signals::StopSignals;
 
 /// How long a member with `--exit` waits for partitions. A group takes some seconds to form.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a poll waits while the pipe has records. A rebalance repeats those that were taken during that time.
+const PIPE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Arguments that make `consume` a member of a group.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Membership {
-    /// Join this consumer group, and commit the offsets of printed records.
+    /// Join this consumer group, and commit the records that the next program has read.
     #[arg(short, long, value_name = "GROUP")]
     pub(super) group: Option<String>,
     /// Join with this group protocol.
@@ -76,21 +81,28 @@ pub(super) async fn run(
     }
 
     let admin = client.admin().isolation(arguments.isolation()?);
-    let signals = StopSignals::new()?;
+    let stop = Stop::new()?;
     let mut consumer = consumer(group, client, arguments).await?;
-    let backlog = arguments.exit.then(|| Backlog { admin, ends: BTreeMap::new(), unassigned_since: Instant::now() });
-    let mut reader = GroupReader { printer, limits, signals, backlog };
-    match reader.read(&mut consumer).await {
-        Ok(()) => warn_if_lost(consumer.close().await)?,
-        Err(failure) => {
-            // Records that could not be printed are not committed, so that the group reads them again.
-            warn_if_lost(consumer.leave().await)?;
-            return Err(failure);
-        }
-    }
+    let backlog = arguments.exit.then(|| Backlog {
+        client: client.clone(),
+        admin,
+        ends: BTreeMap::new(),
+        unassigned_since: Instant::now(),
+    });
+    let mut reader = GroupReader { printer, limits, stop, backlog, outlet: Outlet::new() };
+    let read = reader.read(&mut consumer).await;
+    let drained = reader.drain(&consumer).await;
 
-    if arguments.requires_all_records() && reader.limits.records > 0 && reader.limits.is_time_over() {
-        return Err(reader.limits.missing_records(&reader.printer));
+    // Records that were not printed or not taken are not committed, so that the group reads them again.
+    let GroupReader { printer, limits, mut stop, outlet, .. } = reader;
+    let left = if read.is_ok() && outlet.is_empty() { consumer.close().await } else { consumer.leave().await };
+    outlet.close(&mut stop).await;
+    warn_if_lost(left)?;
+    read?;
+    drained?;
+
+    if arguments.requires_all_records() && limits.records > 0 && limits.is_time_over() {
+        return Err(limits.missing_records(&printer));
     }
     Ok(())
 }
@@ -159,13 +171,23 @@ fn with_flags(mut builder: ConsumerBuilder, group: &str, membership: &Membership
 struct GroupReader {
     printer: Printer,
     limits: Limits,
-    signals: StopSignals,
+    stop: Stop,
     /// With `--exit`, the records to read before it ends.
     backlog: Option<Backlog>,
+    outlet: Outlet<Receipt>,
+}
+
+/// What to commit once the next program has taken a record.
+struct Receipt {
+    topic: Arc<str>,
+    partition: i32,
+    next: OffsetAndMetadata,
 }
 
 /// Where each partition ended when this member got it.
 struct Backlog {
+    client: Client,
+    /// Has the isolation of the member.
     admin: Admin,
     ends: BTreeMap<TopicPartition, i64>,
     /// When this member last had a partition, or started.
@@ -207,8 +229,13 @@ impl Backlog {
             return Ok(());
         }
 
+        // In this order, only an open transaction puts an end below its high watermark.
+        let high_watermarks = self.client.admin().list_offsets(&queries).await?;
         let ends = self.admin.list_offsets(&queries).await?;
-        for (partition, end) in new.into_iter().zip(ends) {
+        for ((partition, end), high_watermark) in new.into_iter().zip(ends).zip(high_watermarks) {
+            if end.offset < high_watermark.offset {
+                warn_of_open_transaction(&partition.topic, partition.partition, end.offset);
+            }
             self.ends.insert(partition, end.offset);
         }
         Ok(())
@@ -224,16 +251,17 @@ impl GroupReader {
     /// Prints until a limit is reached, the backlog is read, or a signal arrives.
     async fn read(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         while self.limits.records > 0 {
-            let (max_records, wait) = self.limits.next_poll();
-            match consumer.poll(max_records, wait).await {
-                Ok(records) => self.print(records).await?,
-                Err(error) if consumer.is_ended() => return Err(error.into()),
-                // The member stays in its group.
-                Err(error) => eprintln!("highwater: {error}"),
+            if self.outlet.is_written() {
+                self.poll(consumer).await?;
             }
+            if !self.outlet.is_written() {
+                self.outlet.write().await?;
+                self.limits.records_arrived();
+            }
+            self.mark_taken(consumer)?;
 
             // Checked between polls, which are short: to cancel a poll would lose the records that it has taken.
-            if self.signals.have_arrived() || self.limits.is_time_over() {
+            if self.stop.is_requested() || self.limits.is_time_over() {
                 break;
             }
             if output::is_closed() {
@@ -248,16 +276,63 @@ impl GroupReader {
         Ok(())
     }
 
+    /// Adds the next records to the outlet.
+    async fn poll(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
+        let (max_records, wait) = self.limits.next_poll();
+        let polled = if self.outlet.is_empty() {
+            consumer.poll(max_records, wait).await
+        } else {
+            consumer.poll_ahead(max_records, wait.min(PIPE_CHECK_INTERVAL)).await
+        };
+
+        match polled {
+            Ok(records) => self.print(records).await,
+            Err(error) if consumer.is_ended() => Err(error.into()),
+            // The member stays in its group. If it starts over in a new topic, old receipts must not count there.
+            Err(error) => {
+                eprintln!("highwater: {error}");
+                self.drain(consumer).await
+            }
+        }
+    }
+
     async fn print(&mut self, records: Vec<ConsumerRecord>) -> Result<(), Failure> {
         if !records.is_empty() {
             self.limits.records_arrived();
         }
 
-        let mut out = Vec::new();
         for record in records {
-            self.printer.print(record, &mut out).await?;
+            let next = OffsetAndMetadata::after(&record);
+            let receipt = Receipt { topic: Arc::clone(&record.topic), partition: record.partition, next };
+            self.outlet.print(&mut self.printer, record, receipt).await?;
             self.limits.records = self.limits.records.saturating_sub(1);
         }
-        output::write(&out)
+        Ok(())
+    }
+
+    /// Waits until the next program has taken all printed records. After a signal, it waits only for a moment.
+    async fn drain(&mut self, consumer: &Consumer) -> Result<(), Failure> {
+        while !self.outlet.is_empty() && !self.stop.is_overdue() {
+            let advanced = self.outlet.advance().await;
+            self.mark_taken(consumer)?;
+            advanced?;
+        }
+        Ok(())
+    }
+
+    /// Lets the consumer commit the records that the next program has taken.
+    fn mark_taken(&mut self, consumer: &Consumer) -> Result<(), Failure> {
+        let receipts = self.outlet.taken()?;
+        let mut offsets = BTreeMap::new();
+        for run in receipts.chunk_by(|one, next| one.partition == next.partition && one.topic == next.topic) {
+            let last = &run[run.len() - 1];
+            offsets.insert(TopicPartition::new(&*last.topic, last.partition), last.next.clone());
+        }
+
+        // Without progress, `max.poll.interval.ms` passes, and other members take over from a program that hangs.
+        if !offsets.is_empty() {
+            consumer.mark_processed(&offsets);
+        }
+        Ok(())
     }
 }

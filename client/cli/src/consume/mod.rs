@@ -1,10 +1,13 @@
 //! `highwater consume`: prints the records of partitions, between two offsets or times, or as a member of a group.
 
 mod membership;
+mod outlet;
 mod partition_reader;
+mod pipe;
 mod printer;
 mod ranges;
 mod share;
+mod stop;
 
 use std::time::Duration;
 
@@ -55,7 +58,7 @@ pub struct ConsumeArguments {
     pub(crate) topics: TopicNames,
     #[command(flatten)]
     membership: Membership,
-    /// Join this share group, whose members take the records one by one, and accept those that are printed.
+    /// Join this share group, whose members take the records one by one. Accept what the next program has read.
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "protocol", "instance_id", "regex", "partitions"])]
     share: Option<String>,
     /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, … [default: start]
@@ -68,13 +71,16 @@ pub struct ConsumeArguments {
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
     #[arg(alias = "partition")]
     partitions: Option<Partitions>,
-    /// Skip records of aborted transactions, and wait for open ones; --exit stops before the oldest open one.
+    /// Also print the records of aborted and open transactions.
     #[arg(long)]
+    uncommitted: bool,
+    /// Print only committed records, which is the default.
+    #[arg(long, hide = true, conflicts_with = "uncommitted")]
     committed: bool,
     /// Stop after this many records.
     #[arg(short, long, alias = "max-messages", value_name = "N", value_parser = units::number::<u64>(0))]
     num: Option<u64>,
-    /// Stop at the current end; in a group, at the end of this member's partitions; in a share group, once it has no lag.
+    /// Stop at the current end, or before an open transaction; in a share group, once it has no lag.
     #[arg(short, long)]
     exit: bool,
     /// Stop after this time; fail if --num records did not arrive.
@@ -101,20 +107,34 @@ impl ConsumeArguments {
         self.offset.unwrap_or(OffsetRange { begin: Position::Earliest, end: None })
     }
 
+    /// Whether the command waits for new records, instead of stopping at an end that is already known.
+    fn follows(&self) -> bool {
+        !self.exit && self.range().end.is_none_or(ranges::is_future)
+    }
+
     /// Whether it is a failure if fewer than `--num` records arrive in time.
     fn requires_all_records(&self) -> bool {
         self.num.is_some() && self.idle.is_none()
     }
 
     fn isolation(&self) -> Result<Isolation, Failure> {
+        Ok(self.requested_isolation()?.unwrap_or_default())
+    }
+
+    /// Returns the isolation that a flag or a property names.
+    fn requested_isolation(&self) -> Result<Option<Isolation>, Failure> {
         let setting = self.connect.value_of("isolation.level")?;
         let level = setting.map(|level| level.parse()).transpose()?;
         match level {
             Some(Isolation::ReadUncommitted) if self.committed => {
                 Err(Failure::Usage("--committed contradicts isolation.level=read_uncommitted: remove one".to_owned()))
             }
-            None if self.committed => Ok(Isolation::ReadCommitted),
-            level => Ok(level.unwrap_or_default()),
+            Some(Isolation::ReadCommitted) if self.uncommitted => {
+                Err(Failure::Usage("--uncommitted contradicts isolation.level=read_committed: remove one".to_owned()))
+            }
+            None if self.committed => Ok(Some(Isolation::ReadCommitted)),
+            None if self.uncommitted => Ok(Some(Isolation::ReadUncommitted)),
+            level => Ok(level),
         }
     }
 }
@@ -150,6 +170,14 @@ pub(crate) async fn run(arguments: ConsumeArguments) -> Result<(), Failure> {
     }
 }
 
+/// Says that a partition is read only up to its last stable offset, although it has more records.
+fn warn_of_open_transaction(topic: &str, partition: i32, offset: i64) {
+    eprintln!(
+        "highwater: {topic}-{partition} has an open transaction at offset {offset}; stopping there. \
+         See `highwater txn list --topic {topic}`"
+    );
+}
+
 /// What all ways of reading stop at.
 struct Limits {
     /// Records that may still be printed.
@@ -172,6 +200,7 @@ impl Limits {
         (MAX_POLL_RECORDS.min(records), wait.min(POLL_INTERVAL))
     }
 
+    /// Restarts the time of `--idle`. It does not run while records wait for a slow reader of the output.
     fn records_arrived(&mut self) {
         if let Some(idle) = self.idle {
             self.deadline = Some(Instant::now() + idle);

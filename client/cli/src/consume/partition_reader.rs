@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode};
 use highwater_common::assignment::assign_from;
 use highwater_common::position::{Position, resolve};
 use highwater_common::wording;
 use tokio::time::Instant;
 
-use super::ranges::{Filter, Selection, is_future, select};
-use super::{ConsumeArguments, Limits, POLL_INTERVAL, Printer};
+use super::ranges::{Filter, Selection, select};
+use super::{ConsumeArguments, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::{now_ms, output};
 
@@ -18,6 +19,8 @@ use crate::{now_ms, output};
 const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How long that check may delay printing.
 const TOPIC_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long the look-up of partitions without a leader may delay printing.
+const LEADER_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 /// The end of a partition that is read for ever.
 const NO_END: i64 = i64::MAX;
 
@@ -33,8 +36,9 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     warn_of_offset_reset(arguments)?;
 
+    let start_time = now_ms();
     let selection = select(client, arguments).await?;
-    let mut reader = PartitionReader::new(client, arguments, &selection, printer, deadline);
+    let mut reader = PartitionReader::new(client, arguments, &selection, printer, start_time, deadline);
     if reader.limits.records > 0 && !reader.is_at_end() {
         let filled = selection.ranges.iter().filter(|range| !range.is_empty());
         let begin = filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect();
@@ -44,8 +48,9 @@ pub(super) async fn run(
     if arguments.requires_all_records() && reader.limits.records > 0 && !reader.is_at_end() {
         return Err(reader.limits.missing_records(&reader.printer));
     }
-    if selection.skipped > 0 && reader.limits.records > 0 {
-        return Err(Failure::Error(format!("failed to read {}", wording::count(selection.skipped, "partition"))));
+    let skipped = reader.leaderless.len();
+    if skipped > 0 && reader.limits.records > 0 {
+        return Err(Failure::Error(format!("failed to read {}", wording::count(skipped, "partition"))));
     }
     Ok(())
 }
@@ -71,6 +76,10 @@ struct PartitionReader<'a> {
     end_time: Option<i64>,
     /// How many partitions each topic had at the last check. Empty if new partitions are not to be read.
     partition_counts: BTreeMap<String, usize>,
+    /// Partitions that are not read yet, because they had no leader to say where to begin.
+    leaderless: Vec<(String, i32)>,
+    /// When the command began, in milliseconds since the epoch.
+    start_time: i64,
     last_position_check: Instant,
     next_topic_check: Instant,
 }
@@ -81,6 +90,7 @@ impl<'a> PartitionReader<'a> {
         arguments: &'a ConsumeArguments,
         selection: &Selection,
         printer: Printer,
+        start_time: i64,
         deadline: Option<Instant>,
     ) -> Self {
         let mut ends: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
@@ -88,7 +98,7 @@ impl<'a> PartitionReader<'a> {
             ends.entry(range.topic.clone()).or_default().insert(range.partition, range.end.unwrap_or(NO_END));
         }
         let end = arguments.range().end;
-        let reads_new_partitions = arguments.partitions.is_none() && !arguments.exit && end.is_none_or(is_future);
+        let reads_new_partitions = arguments.partitions.is_none() && arguments.follows();
         Self {
             client,
             arguments,
@@ -98,6 +108,8 @@ impl<'a> PartitionReader<'a> {
             ends,
             end_time: if let Some(Position::Time(time)) = end { Some(time) } else { None },
             partition_counts: if reads_new_partitions { selection.partition_counts.clone() } else { BTreeMap::new() },
+            leaderless: selection.leaderless.clone(),
+            start_time,
             last_position_check: Instant::now(),
             next_topic_check: Instant::now() + TOPIC_CHECK_INTERVAL,
         }
@@ -130,7 +142,10 @@ impl<'a> PartitionReader<'a> {
             }
 
             if self.next_topic_check <= Instant::now() {
-                let new = self.check_topics(&mut consumer).await?;
+                let mut new = self.check_topics(&mut consumer).await?;
+                if self.arguments.follows() {
+                    new.extend(self.check_leaderless().await?);
+                }
                 if !new.is_empty() {
                     let mut begin = consumer.positions();
                     begin.retain(|(topic, partition, _)| self.is_read(topic, *partition));
@@ -165,9 +180,13 @@ impl<'a> PartitionReader<'a> {
         let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
             let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == NO_END).map(|(index, _)| *index).collect();
+            let high_watermarks = resolve(&self.client.admin(), topic, &open, [Position::Latest]).await?;
             let resolved = resolve(&admin, topic, &open, [Position::Latest]).await?;
-            for (partition, offsets) in open.iter().zip(resolved) {
+            for ((partition, offsets), high_watermark) in open.iter().zip(resolved).zip(high_watermarks) {
                 let [end] = offsets?;
+                if high_watermark.is_ok_and(|[high]| high > end) {
+                    warn_of_open_transaction(topic, *partition, end);
+                }
                 ends.insert(*partition, end);
             }
         }
@@ -207,6 +226,30 @@ impl<'a> PartitionReader<'a> {
         Ok(new)
     }
 
+    /// Returns where to begin in the partitions that have got a leader since the last check.
+    async fn check_leaderless(&mut self) -> Result<Vec<PartitionOffset>, Failure> {
+        let admin = self.client.admin().isolation(self.arguments.isolation()?);
+        let begin = match self.arguments.range().begin {
+            // The end of the log has moved since the leader came back.
+            Position::Latest => Position::Time(self.start_time),
+            begin => begin,
+        };
+
+        let deadline = Instant::now() + LEADER_CHECK_TIMEOUT;
+        let lookups = self.leaderless.iter().map(async |(topic, partition)| {
+            let resolved = tokio::time::timeout_at(deadline, resolve(&admin, topic, &[*partition], [begin])).await;
+            let [offset] = resolved.ok()?.ok()?.pop()?.ok()?;
+            Some((topic.clone(), *partition, offset))
+        });
+        let found: Vec<PartitionOffset> = join_all(lookups).await.into_iter().flatten().collect();
+
+        for (topic, partition, _) in &found {
+            self.leaderless.retain(|(name, index)| (name, index) != (topic, partition));
+            self.ends.entry(topic.clone()).or_default().insert(*partition, NO_END);
+        }
+        Ok(found)
+    }
+
     /// Continues with the other topics, if there are any.
     async fn finish_deleted_topics(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         for topic in self.topics() {
@@ -227,8 +270,8 @@ impl<'a> PartitionReader<'a> {
     }
 
     async fn print(&mut self, consumer: &mut Consumer, records: Vec<ConsumerRecord>) -> Result<(), Failure> {
-        if !records.is_empty() {
-            self.limits.records_arrived();
+        if records.is_empty() {
+            return Ok(());
         }
         let mut out = Vec::new();
         for record in records {
@@ -243,7 +286,9 @@ impl<'a> PartitionReader<'a> {
                 self.limits.records = self.limits.records.saturating_sub(1);
             }
         }
-        output::write(&out)
+        output::write(&out)?;
+        self.limits.records_arrived();
+        Ok(())
     }
 
     fn is_read(&self, topic: &str, partition: i32) -> bool {

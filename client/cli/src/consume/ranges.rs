@@ -8,7 +8,7 @@ use highwater_client::{Client, ConsumerRecord, Isolation};
 use highwater_common::position::{OffsetRange, Position, resolve};
 use regex::Regex;
 
-use super::ConsumeArguments;
+use super::{ConsumeArguments, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::now_ms;
 
@@ -78,8 +78,8 @@ async fn topics(client: &Client, arguments: &ConsumeArguments) -> Result<Vec<Str
 #[derive(Default)]
 pub(super) struct Selection {
     pub(super) ranges: Vec<PartitionRange>,
-    /// Partitions without a leader. They are not read.
-    pub(super) skipped: usize,
+    /// Partitions without a leader. They are read only if the command follows new records.
+    pub(super) leaderless: Vec<(String, i32)>,
     /// How many partitions each topic has.
     pub(super) partition_counts: BTreeMap<String, usize>,
 }
@@ -108,21 +108,23 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
             let [begin, until, latest] = match offsets {
                 Ok(offsets) => offsets,
                 Err(error) => {
-                    eprintln!("highwater: {error}; skipping this partition");
-                    selection.skipped += 1;
+                    let until = if arguments.follows() { " until it has a leader" } else { "" };
+                    eprintln!("highwater: {error}; skipping this partition{until}");
+                    selection.leaderless.push((topic.clone(), *partition));
                     continue;
                 }
             };
 
             let has_fixed_end = end.is_some_and(|end| !is_future(end));
+            let is_cut_short = !matches!(end, Some(Position::Offset(offset)) if offset <= latest);
             let end = match (has_fixed_end, arguments.exit) {
                 (true, true) => Some(until.min(latest)),
                 (true, false) => Some(until),
                 (false, true) => Some(latest),
                 (false, false) => None,
             };
-            if end == Some(latest) && high_watermark.is_some_and(|[high]| high > latest) {
-                eprintln!("highwater: {topic}-{partition} has an open transaction at offset {latest}; stopping there");
+            if end == Some(latest) && is_cut_short && high_watermark.is_some_and(|[high]| high > latest) {
+                warn_of_open_transaction(&topic, *partition, latest);
             } else if begin > latest && end.is_some_and(|end| end <= begin) {
                 eprintln!("highwater: {topic}-{partition} ends at offset {latest}, before {begin}");
             }

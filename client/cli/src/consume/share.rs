@@ -1,4 +1,4 @@
-//! `consume --share`: prints records as a worker of a share group, and accepts each once it is written out.
+//! `consume --share`: prints records as a worker of a share group, and accepts each once the next program has it.
 
 use std::time::Duration;
 
@@ -6,20 +6,24 @@ use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord};
 use highwater_common::position::{OffsetRange, Position, reset_offsets};
 use highwater_common::subscription;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
+use super::outlet::Outlet;
+use super::stop::Stop;
 use super::{ConsumeArguments, Limits, Printer};
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
-use crate::signals::StopSignals;
 use crate::{acl, output};
 
 /// The setting that says where a group begins in a topic.
 const START_SETTING: &str = "share.auto.offset.reset";
+/// The setting that says whether a group gets the records of aborted transactions.
+const ISOLATION_SETTING: &str = "share.isolation.level";
 /// How long `--exit` waits for records while the lag is not known.
 const UNKNOWN_LAG_WAIT: Duration = Duration::from_secs(5);
-/// The shortest time between two renewals of locks.
+/// The shortest and the longest time between two renewals of locks. Each also reports the records that were taken.
 const SHORTEST_RENEWAL: Duration = Duration::from_millis(200);
+const LONGEST_RENEWAL: Duration = Duration::from_secs(1);
 
 /// Prints records as a member of the share group.
 pub(super) async fn run(
@@ -29,7 +33,7 @@ pub(super) async fn run(
     printer: Printer,
     deadline: Option<Instant>,
 ) -> Result<(), Failure> {
-    let start = check_arguments(group, arguments)?;
+    let start = check_arguments(arguments)?;
     let limits = Limits::new(arguments, deadline);
     if limits.records == 0 {
         return Ok(());
@@ -37,6 +41,9 @@ pub(super) async fn run(
     let admin = client.admin();
     let topics = arguments.topics.all();
     check_group(&admin, group).await?;
+    if let Some(isolation) = arguments.requested_isolation()? {
+        check_isolation(&admin, group, isolation).await?;
+    }
     for topic in &topics {
         admin.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
     }
@@ -47,15 +54,18 @@ pub(super) async fn run(
     }
     let builder = arguments.connect.share_consumer(builder)?;
     begin_new_topics(&admin, group, &topics, start).await?;
-    let signals = StopSignals::new()?;
+    let stop = Stop::new()?;
     let consumer = builder.build().await?;
-    let mut worker = Worker { consumer, printer, limits, signals };
+    let mut worker = Worker { consumer, printer, limits, stop, outlet: Outlet::new() };
     let backlog = arguments.exit.then_some(ShareBacklog { admin: &admin, group, topics: &topics });
     let worked = worker.work(backlog).await;
 
-    // Records that could not be printed are given back.
-    let Worker { consumer, printer, limits, .. } = worker;
+    let Worker { mut consumer, printer, limits, mut stop, outlet } = worker;
+    for delivery in outlet.untaken() {
+        consumer.give_back(delivery);
+    }
     let closed = consumer.close().await;
+    outlet.close(&mut stop).await;
     worked?;
     closed?;
 
@@ -66,13 +76,7 @@ pub(super) async fn run(
 }
 
 /// Rejects what only the group decides. Returns where to begin, if the arguments say that.
-fn check_arguments(group: &str, arguments: &ConsumeArguments) -> Result<Option<Position>, Failure> {
-    if arguments.isolation()? == Isolation::ReadCommitted {
-        return Err(Failure::Usage(format!(
-            "all members of a share group have the same isolation: run `highwater group alter {} --set share.isolation.level=read_committed`",
-            acl::quoted(group)
-        )));
-    }
+fn check_arguments(arguments: &ConsumeArguments) -> Result<Option<Position>, Failure> {
     match arguments.offset {
         None => Ok(arguments.from_beginning.then_some(Position::Earliest)),
         Some(OffsetRange { begin, end: None }) => Ok(Some(begin)),
@@ -101,6 +105,31 @@ async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
         }
         Err(error) => Err(error.needing(Operation::Read).into()),
     }
+}
+
+/// Fails unless the group has the isolation that the arguments ask for. All its members have the same.
+async fn check_isolation(admin: &Admin, group: &str, requested: Isolation) -> Result<(), Failure> {
+    let settings = admin.describe_group_configs(group).await?;
+    let described = admin.describe_group(group).await;
+    let is_new = described.is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound));
+
+    // A group that this command creates gets our default, which a listing shows only once the group exists.
+    let setting = settings.iter().find(|entry| entry.name == ISOLATION_SETTING);
+    let setting = setting.filter(|entry| !is_new || SettingSource::of(entry) == SettingSource::Group);
+    let in_force: Option<Isolation> = setting.and_then(|entry| entry.value.as_deref()).map(str::parse).transpose()?;
+    if requested == in_force.unwrap_or_default() {
+        return Ok(());
+    }
+
+    let level = match requested {
+        Isolation::ReadUncommitted => "read_uncommitted",
+        Isolation::ReadCommitted => "read_committed",
+    };
+    Err(Failure::Usage(format!(
+        "all members of a share group have the same isolation: \
+         run `highwater group alter {} --set {ISOLATION_SETTING}={level}`",
+        acl::quoted(group)
+    )))
 }
 
 /// Sets where the group begins in the topics that it has not read yet: at `start`, or else as its own setting says, or else
@@ -193,7 +222,8 @@ struct Worker {
     consumer: ShareConsumer,
     printer: Printer,
     limits: Limits,
-    signals: StopSignals,
+    stop: Stop,
+    outlet: Outlet<ShareRecord>,
 }
 
 impl Worker {
@@ -204,10 +234,10 @@ impl Worker {
             let (max_records, wait) = self.limits.next_poll();
             let records = self.consumer.poll(max_records, wait).await?;
             if !records.is_empty() {
-                self.print(&records).await?;
-                for error in self.consumer.commit().await.into_values().filter_map(Result::err) {
-                    eprintln!("highwater: the group may get printed records again: {error}");
-                }
+                let printed = self.print(&records).await;
+                let drained = self.drain().await;
+                self.commit().await;
+                printed.and(drained)?;
                 self.limits.records_arrived();
                 idle_since = Instant::now();
             } else if let Some(backlog) = &backlog
@@ -216,7 +246,7 @@ impl Worker {
                 break;
             }
 
-            if self.signals.have_arrived() || self.limits.is_time_over() {
+            if self.stop.is_requested() || self.limits.is_time_over() {
                 break;
             }
             if output::is_closed() {
@@ -226,44 +256,64 @@ impl Worker {
         Ok(())
     }
 
-    /// Prints and accepts records, up to the first one that does not fit the format, or whose schema cannot be fetched.
+    /// Adds records to the outlet, up to the first one that does not fit the format, or whose schema cannot be fetched.
+    /// Gives back that one and the rest, which no program has tried.
     async fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
-        let mut out = Vec::new();
-        let mut printed = 0;
-        let mut result = Ok(());
-        for delivery in records {
-            let length = out.len();
-            result = self.printer.print(delivery.record.clone(), &mut out).await;
-            if result.is_err() {
-                out.truncate(length);
-                break;
+        for (index, delivery) in records.iter().enumerate() {
+            let printed = self.outlet.print(&mut self.printer, delivery.record.clone(), delivery.clone()).await;
+            if printed.is_err() {
+                for unprinted in &records[index..] {
+                    self.consumer.give_back(unprinted);
+                }
+                return printed;
             }
-            printed += 1;
-        }
-
-        self.write_renewing_locks(out, records).await?;
-        for delivery in &records[..printed] {
-            self.consumer.accept(delivery);
             self.limits.records -= 1;
         }
-        result
+        Ok(())
     }
 
-    /// Writes `out`, and renews the locks of `records` meanwhile: a slow reader may take longer than they last.
-    async fn write_renewing_locks(&mut self, out: Vec<u8>, records: &[ShareRecord]) -> Result<(), Failure> {
-        let mut writing = tokio::task::spawn_blocking(move || output::write(&out));
-        loop {
-            let left = records.first().and_then(|first| self.consumer.lock_time_left(first));
-            let until_renewal = left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL);
-            if let Ok(written) = timeout(until_renewal, &mut writing).await {
-                return written.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+    /// Accepts records as the next program takes them, until it has all. After a signal, it waits only for a moment.
+    /// Renews the locks of the others meanwhile: a slow program may take longer than they last.
+    async fn drain(&mut self) -> Result<(), Failure> {
+        let mut renewal = self.next_renewal();
+        let mut has_accepted = false;
+        while !self.outlet.is_empty() && !self.stop.is_overdue() {
+            if renewal <= Instant::now() {
+                self.renew(std::mem::take(&mut has_accepted)).await;
+                renewal = self.next_renewal();
             }
 
-            for delivery in records {
-                self.consumer.renew(delivery);
+            let advanced = self.outlet.advance().await;
+            for delivery in self.outlet.taken()? {
+                self.consumer.accept(&delivery);
+                has_accepted = true;
             }
-            // If this fails, so does the acceptance, which is reported.
-            self.consumer.commit().await;
+            advanced?;
+        }
+        Ok(())
+    }
+
+    fn next_renewal(&self) -> Instant {
+        let left = self.outlet.untaken().filter_map(|delivery| self.consumer.lock_time_left(delivery)).min();
+        Instant::now() + left.map_or(LONGEST_RENEWAL, |left| left / 3).clamp(SHORTEST_RENEWAL, LONGEST_RENEWAL)
+    }
+
+    /// Renews the locks of the printed records, after storing the acceptances so far.
+    async fn renew(&mut self, has_accepted: bool) {
+        if has_accepted {
+            self.commit().await;
+        }
+        for delivery in self.outlet.untaken() {
+            self.consumer.renew(delivery);
+        }
+        self.consumer.give_back_buffered();
+        // If this fails, so does the acceptance, which is reported.
+        self.consumer.commit().await;
+    }
+
+    async fn commit(&mut self) {
+        for error in self.consumer.commit().await.into_values().filter_map(Result::err) {
+            eprintln!("highwater: the group may get printed records again: {error}");
         }
     }
 }
