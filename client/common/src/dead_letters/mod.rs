@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use highwater_client::admin::{Admin, FailedRecords, Operation};
-use highwater_client::{Client, ErrorCode, Kind};
+use highwater_client::{Client, ErrorCode, Isolation, Kind};
 
 pub use self::dead_letter::DeadLetter;
 pub use self::discard::Discarded;
@@ -196,7 +196,8 @@ impl DeadLetters {
 
     /// Returns the offsets that each partition has now.
     async fn logs(&self, name: &str) -> Result<BTreeMap<i32, Range<i64>>, DeadLetterError> {
-        let admin = self.client.admin();
+        // The reader of these offsets stops before an open transaction.
+        let admin = self.client.admin().isolation(Isolation::ReadCommitted);
         let topic = admin.describe_topic(name).await.map_err(|error| error.needing(Operation::Read))?;
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
         let ends = resolve(&admin, name, &partitions, [Position::Earliest, Position::Latest]).await?;
