@@ -7,7 +7,7 @@ use csv::StringRecord;
 
 use super::CsvFlags;
 use super::encoding::is_line_end;
-use super::number::is_number;
+use super::number::{is_number, is_year};
 use super::rows::{self, Dialect};
 
 pub(in crate::input) const SEPARATORS: [u8; 4] = *b",;\t|";
@@ -51,7 +51,13 @@ pub(super) fn detect(head: &[u8], named: Option<u8>, flags: &CsvFlags) -> Result
         let shapes = without_notes(&shapes);
         let table = &shapes[if flags.header_row.is_some() { 0 } else { title_rows(shapes) }..];
         let header_row = flags.header_row.or(table.first().map(|header| header.number)).unwrap_or(0);
-        let dialect = Dialect { separator, header_row, footer_rows: flags.footer_rows, pads_rows: flags.pad_rows };
+        let dialect = Dialect {
+            separator,
+            is_spaced: false,
+            header_row,
+            footer_rows: flags.footer_rows,
+            pads_rows: flags.pad_rows,
+        };
 
         undivided.get_or_insert(dialect);
         match table {
@@ -80,7 +86,7 @@ pub(super) fn detect(head: &[u8], named: Option<u8>, flags: &CsvFlags) -> Result
 }
 
 fn shapes(head: &[u8], separator: u8, first_row: u64) -> Vec<Shape> {
-    let rows = rows::reader(Box::new(head), separator).into_records().map_while(|row| row.ok());
+    let rows = rows::reader(Box::new(head), separator, false).into_records().map_while(|row| row.ok());
     let numbered = (1..).zip(rows).filter(|(number, _)| *number >= first_row);
     numbered.filter_map(|(number, row)| Shape::of(number, &row)).take(SAMPLE_ROWS).collect()
 }
@@ -135,7 +141,6 @@ impl Shape {
     fn of(number: u64, row: &StringRecord) -> Option<Self> {
         let first_filled = row.iter().position(|cell| !cell.trim().is_empty())?;
         let filled: Vec<_> = row.iter().map(str::trim).filter(|cell| !cell.is_empty()).collect();
-        let is_year = |cell: &str| cell.parse().is_ok_and(|year| (1900..2100).contains(&year));
         Some(Self {
             number,
             cells: row.len(),

@@ -95,13 +95,15 @@ impl Plan {
         }
         let (named, skipped_bytes) = dialect::separator_line(&head).unzip();
         let skipped_bytes = skipped_bytes.unwrap_or(0);
-        let dialect = dialect::detect(&head[skipped_bytes..], flags.separator.or(named), flags)?;
+        let mut dialect = dialect::detect(&head[skipped_bytes..], flags.separator.or(named), flags)?;
+        let text = open_text(open()?, encoding, skipped_bytes)?;
+        dialect.is_spaced = quotes::has_spaced_cells(text, dialect.separator, dialect.header_row);
         if flags.header_row.is_none() && dialect.header_row > 1 {
             let rows = count(dialect.header_row - 1, "row");
             findings.detected.push(format!("skipped {rows} above the header (--header-row)"));
         }
 
-        let mut rows = open_rows(open()?, encoding, skipped_bytes, dialect)?;
+        let mut rows = Rows::open(open_text(open()?, encoding, skipped_bytes)?, dialect)?;
         rows.totals = is_whole.then(Totals::default);
         let mut survey = Survey::new(rows, options)?;
         match survey.read() {
@@ -152,7 +154,7 @@ impl Plan {
     }
 
     pub(super) fn open(&self, source: Box<dyn BufRead>) -> Result<Table> {
-        let mut rows = open_rows(source, self.encoding, self.skipped_bytes, self.dialect)?;
+        let mut rows = Rows::open(open_text(source, self.encoding, self.skipped_bytes)?, self.dialect)?;
         rows.totals = (!self.is_whole).then(Totals::default);
         if rows.header.len() != self.columns.all.len() {
             return Err(Error::other("its header has changed meanwhile, or ends after the first MiB of a pipe"));
@@ -214,15 +216,14 @@ fn read_head(source: &mut dyn BufRead) -> Result<Vec<u8>> {
     Ok(head)
 }
 
-fn open_rows<'a>(
+fn open_text<'a>(
     source: Box<dyn BufRead + 'a>,
     encoding: &'static Encoding,
     skipped_bytes: usize,
-    dialect: Dialect,
-) -> Result<Rows<'a>> {
+) -> Result<Box<dyn BufRead + 'a>> {
     let mut text = decoded(source, encoding);
     for byte in text.by_ref().bytes().take(skipped_bytes) {
         byte?;
     }
-    Rows::open(text, dialect)
+    Ok(text)
 }

@@ -121,6 +121,10 @@ pub(super) fn is_number(text: &str) -> bool {
     readings.any(|number| !number.is_code() && !number.may_be_dialled())
 }
 
+pub(super) fn is_year(text: &str) -> bool {
+    text.parse().is_ok_and(|year| (1900..2100).contains(&year))
+}
+
 pub(super) fn is_missing(text: &str) -> bool {
     MISSING.iter().any(|mark| text.eq_ignore_ascii_case(mark))
 }

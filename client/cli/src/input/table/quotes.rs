@@ -25,6 +25,11 @@ struct Checker {
     /// Those at the start of a cell, which wait until it is clear that no quote follows.
     spaces: usize,
     is_after_cr: bool,
+    is_after_separator: bool,
+    /// Whether a space after a separator belongs to that separator.
+    drops_space: bool,
+    /// The last line in which an unquoted cell follows a separator without a space, or 0.
+    unspaced_line: u64,
     output: Vec<u8>,
 }
 
@@ -40,7 +45,7 @@ enum QuoteState {
 }
 
 impl<'a> StrictQuotes<'a> {
-    pub(super) fn new(source: Box<dyn BufRead + 'a>, separator: u8) -> Self {
+    pub(super) fn new(source: Box<dyn BufRead + 'a>, separator: u8, drops_space: bool) -> Self {
         let checker = Checker {
             separator,
             state: QuoteState::CellStart,
@@ -49,10 +54,26 @@ impl<'a> StrictQuotes<'a> {
             row_cells: 1,
             spaces: 0,
             is_after_cr: false,
+            is_after_separator: false,
+            drops_space,
+            unspaced_line: 0,
             output: Vec::new(),
         };
         Self { source, checker, consumed: 0 }
     }
+}
+
+/// Whether, from this line on, each cell after a separator is empty, is quoted or begins with a space.
+pub(super) fn has_spaced_cells(source: Box<dyn BufRead + '_>, separator: u8, first_line: u64) -> bool {
+    let mut text = StrictQuotes::new(source, separator, false);
+    let mut buffer = vec![0; STEP_BYTES];
+    // The survey of the rows reports any mistake.
+    while text.read(&mut buffer).is_ok_and(|count| count > 0) {
+        if text.checker.unspaced_line >= first_line.max(1) {
+            return false;
+        }
+    }
+    true
 }
 
 impl Read for StrictQuotes<'_> {
@@ -115,6 +136,14 @@ impl Checker {
         self.line += u64::from(ends_line);
         self.row_bytes += 1;
 
+        if std::mem::take(&mut self.is_after_separator) && byte != self.separator {
+            match byte {
+                b' ' if self.drops_space => return QuoteState::CellStart,
+                b' ' | b'"' | b'\r' | b'\n' => {}
+                _ => self.unspaced_line = self.line,
+            }
+        }
+
         let state = match (self.state, byte) {
             (QuoteState::Quoted, b'"') => QuoteState::AfterQuote,
             (QuoteState::Quoted, _) | (QuoteState::CellStart | QuoteState::AfterQuote, b'"') => {
@@ -131,6 +160,7 @@ impl Checker {
             }
             _ if byte == self.separator => {
                 self.row_cells += 1;
+                self.is_after_separator = true;
                 QuoteState::CellStart
             }
             (QuoteState::CellStart, b' ') => {

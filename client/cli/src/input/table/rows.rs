@@ -18,6 +18,8 @@ const END_OF_FILE: &str = "\u{1a}";
 #[derive(Clone, Copy)]
 pub(super) struct Dialect {
     pub separator: u8,
+    /// Whether the separator includes a space after it.
+    pub is_spaced: bool,
     /// Counted from 1, or 0 for a file without a header.
     pub header_row: u64,
     /// `None` skips the rows that are notes.
@@ -44,15 +46,19 @@ pub(super) struct Rows<'a> {
     pub empty_rows: u64,
 }
 
-pub(super) fn reader<'a>(source: Box<dyn BufRead + 'a>, separator: u8) -> csv::Reader<StrictQuotes<'a>> {
-    let checked = StrictQuotes::new(source, separator);
+pub(super) fn reader<'a>(
+    source: Box<dyn BufRead + 'a>,
+    separator: u8,
+    is_spaced: bool,
+) -> csv::Reader<StrictQuotes<'a>> {
+    let checked = StrictQuotes::new(source, separator, is_spaced);
     ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(checked)
 }
 
 impl<'a> Rows<'a> {
     pub(super) fn open(source: Box<dyn BufRead + 'a>, dialect: Dialect) -> Result<Self> {
         let mut rows = Self {
-            reader: reader(source, dialect.separator),
+            reader: reader(source, dialect.separator, dialect.is_spaced),
             dialect,
             header: StringRecord::new(),
             row: StringRecord::new(),
@@ -78,6 +84,10 @@ impl<'a> Rows<'a> {
         }
         rows.header = rows.spare.clone();
         Ok(rows)
+    }
+
+    pub(super) fn header_row(&self) -> u64 {
+        self.dialect.header_row
     }
 
     /// Returns the number of the last row.

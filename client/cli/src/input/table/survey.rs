@@ -7,10 +7,11 @@ use highwater_common::wording::count;
 use super::CsvOptions;
 use super::cell::{CellType, shown};
 use super::columns::{self, Column, Columns, Key};
-use super::number::{DecimalMark, is_number};
+use super::number::{DecimalMark, is_number, is_year};
 use super::rows::Rows;
 use super::schema::IfMissing;
 use super::tally::{Tally, proven_mark};
+use super::totals::Totals;
 
 /// The columns that a message names.
 const SHOWN_COLUMNS: usize = 10;
@@ -62,10 +63,13 @@ impl<'a> Survey<'a> {
     pub(super) fn columns(&self, separator: u8, findings: &mut Findings) -> Result<Columns> {
         let CsvOptions { flags, key_schema, value_schema } = self.options;
         let mark = flags.decimal.or_else(|| proven_mark(&self.tallies, separator));
+        if let Some(question) = self.question(mark, separator) {
+            return Err(Error::other(question));
+        }
         self.describe(mark, &mut findings.detected);
         findings.warnings.extend(self.doubt_about_header());
         findings.warnings.extend(self.rows.remarks());
-        findings.warnings.extend(self.doubts_about_types(mark, separator));
+        findings.warnings.extend(self.doubts_about_types(mark));
 
         let mut all = Vec::new();
         for (index, name) in self.names.iter().enumerate() {
@@ -133,17 +137,37 @@ impl<'a> Survey<'a> {
         ))
     }
 
-    fn doubts_about_types(&self, mark: Option<DecimalMark>, separator: u8) -> Vec<String> {
+    /// Returns what only the user can decide, because a wrong guess would lose a row, count one twice or change a number.
+    fn question(&self, mark: Option<DecimalMark>, separator: u8) -> Option<String> {
+        let flags = &self.options.flags;
+        // A year may well head a column.
+        let number = self.rows.header.iter().map(str::trim).find(|name| is_number(name) && !is_year(name));
+        if let Some(number) = number.filter(|_| flags.header_row.is_none()) {
+            let row = self.rows.header_row();
+            return Some(format!(
+                "row {row} has the number {number}: add --header-row {row} if it is the header, or --header-row 0 if there is none"
+            ));
+        }
+        if let Some(question) =
+            self.rows.totals.as_ref().and_then(Totals::question).filter(|_| flags.footer_rows.is_none())
+        {
+            return Some(question);
+        }
+
         let has_signs = self.tallies.iter().any(Tally::suggests_decimal_commas);
         let suspects_commas = match mark {
             None => has_signs || separator != b',' || self.tallies.iter().any(Tally::has_unclear_commas),
             Some(DecimalMark::Point) => has_signs && self.options.flags.decimal.is_none(),
             Some(DecimalMark::Comma) => false,
         };
+        let mut columns = self.names.iter().zip(&self.tallies).filter(|_| suspects_commas);
+        columns.find_map(|(name, tally)| Some(format!("the column {} {}", shown(name), tally.question(mark)?)))
+    }
+
+    fn doubts_about_types(&self, mark: Option<DecimalMark>) -> Vec<String> {
         let mut doubts = Vec::new();
         for (name, tally) in self.names.iter().zip(&self.tallies) {
-            doubts
-                .extend(tally.doubt(mark, suspects_commas).map(|doubt| format!("the column {} {doubt}", shown(name))));
+            doubts.extend(tally.doubt(mark).map(|doubt| format!("the column {} {doubt}", shown(name))));
         }
         if doubts.len() > SHOWN_COLUMNS {
             let others = doubts.drain(SHOWN_COLUMNS..).len();

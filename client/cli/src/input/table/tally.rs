@@ -152,21 +152,24 @@ impl Tally {
     }
 
     /// Completes "the column …" if its cells may be misread. With `suspects_commas`, `1.200` may be 1200.
-    pub(super) fn doubt(&self, mark: Option<DecimalMark>, suspects_commas: bool) -> Option<String> {
+    pub(super) fn doubt(&self, mark: Option<DecimalMark>) -> Option<String> {
         let mark = self.own_mark(mark);
         if !self.is_numeric() {
             return self.why_text();
         }
-        if let Some(misfit) = self.misfit(mark) {
-            let doubt = format!(
-                "is text, because the decimal mark of {misfit} is unclear: name the --decimal mark, or its --type"
-            );
-            // With a declared type, that cell is an error.
-            return self.declared.is_none().then_some(doubt);
-        }
+        // With a declared type, that cell is an error.
+        let misfit = self.misfit(mark).filter(|_| self.declared.is_none())?;
+        Some(format!(
+            "is text, because the decimal mark of {misfit} is unclear: name the --decimal mark, or its --type"
+        ))
+    }
+
+    /// Asks for a decision about a number such as `1.200`, if no other one shows what its point means.
+    pub(super) fn question(&self, mark: Option<DecimalMark>) -> Option<String> {
         let unclear = self.unclear_points.first.as_ref()?;
-        (self.with_point.count == 0 && suspects_commas).then(|| {
-            format!("has {unclear}, which is read as a fraction: add --decimal comma if that is wrong, or else --decimal point")
+        let is_open = self.is_numeric() && self.misfit(self.own_mark(mark)).is_none() && self.with_point.count == 0;
+        is_open.then(|| {
+            format!("has {unclear}: add --decimal point if that is a fraction, or --decimal comma if it has thousands")
         })
     }
 

@@ -51,11 +51,36 @@ fn titles_and_empty_rows_are_skipped() {
     check(format!("a,b,c\n\n{table}"), "--header-row 3", record, "");
 }
 
+/// The key of the row `1, Berlin` was " Berlin", which no filter for "Berlin" matched.
+#[test]
+fn a_space_after_each_separator_is_no_part_of_a_cell() {
+    let records =
+        "{'id':1,'city':'Berlin','note':null}{'id':2,'city':' Oslo','note':null}{'id':3,'city':null,'note':'x'}";
+    let file = "id, city, note\r\n1, Berlin, \r\n2, \" Oslo\",\r\n3,, x";
+    check(file, "", records, "");
+    for separator in [";", "\t", "|"] {
+        check(file.replace(',', separator), "", records, "");
+    }
+    check(format!("Cities,2026\n\n{file}"), "", records, "skipped 2 rows above the header");
+
+    check("id, city\n1, Berlin\n2,Oslo\n", "", "{'id':1,'city':' Berlin'}{'id':2,'city':'Oslo'}", "");
+    check("id, city\n1, Ulm\n2,\" Oslo\"\n", "", "{'id':1,'city':'Ulm'}{'id':2,'city':' Oslo'}", "");
+    check("id,city\n1, Berlin\n", "", "{'id':1,'city':' Berlin'}", "");
+    check("id, city\n1,  Berlin\n", "", "{'id':1,'city':' Berlin'}", "");
+}
+
 #[test]
 fn a_header_with_empty_cells_is_no_title() {
     check(",name\nx,Tea\ny,7\n", "", "{'column0':'x','name':'Tea'}{'column0':'y','name':'7'}", "is text");
     check("a,\nx,1\ny,2\n", "", "{'a':'x','column1':1}{'a':'y','column1':2}", "--header-row");
     rejects("name\nDoe, Jane\nRoe, Jim\n", "", "--header-row");
+}
+
+/// The first row of a file without a header was lost, with only a warning.
+#[test]
+fn a_header_with_a_number_needs_a_flag() {
+    rejects("Tea,1.5\nCake,2\n", "", "--header-row 0");
+    check("town,2025\nUlm,7\n", "", "{'town':'Ulm','2025':7}", "--header-row");
 }
 
 #[test]
@@ -74,7 +99,8 @@ fn decimal_commas_need_proof_or_a_flag() {
     check("a;b\n9,50;950\n12,00;1.200\n", "", "{'a':9.50,'b':950}{'a':12.00,'b':1200}", "decimal commas");
     check("a;b\n-1\u{a0}234,5;192.168.100.200\n", "", "{'a':-1234.5,'b':'192.168.100.200'}", "decimal commas");
     check("a,b\n\"1,200\",0.5\n", "", "{'a':1200,'b':0.5}", "thousands");
-    check("a;b\n1.200;x\n", "", "{'a':1.200,'b':'x'}", "--decimal comma");
+    rejects("a;b\n1.200;x\n", "", "--decimal comma");
+    check("a;b\n1.200;x\n", "--decimal point", "{'a':1.200,'b':'x'}", "");
     check("a;b\n1.200;1,200\n", "--decimal comma", "{'a':1200,'b':1.200}", "");
     check("a,b\n1.200,x\n", "", "{'a':1.200,'b':'x'}", "");
     check("a,b\n\"1,2\",\"1,200\"\n", "", "{'a':'1,2','b':'1,200'}", "--decimal");
@@ -90,11 +116,11 @@ fn numbers_with_units_show_the_decimal_mark() {
         check(file(price), "", &format!("{{'a':1200,'b':'{price}'}}"), "decimal commas");
     }
     for price in ["9,5 kg", "kr 9,50", "9,50-"] {
-        check(file(price), "", &format!("{{'a':1.200,'b':'{price}'}}"), "--decimal comma");
+        rejects(file(price), "", "--decimal comma");
     }
-    check(file("9,50"), "--type b:string", "{'a':1.200,'b':'9,50'}", "--decimal comma");
-    check("a,b,c\n1.200,\"9,50 €\",0.5\n", "", "{'a':1.200,'b':'9,50 €','c':0.5}", "--decimal comma");
-    check("a\n950\n1.200\n", "", "{'a':950}{'a':1.200}", "--decimal comma");
+    rejects(file("9,50"), "--type b:string", "--decimal comma");
+    rejects("a,b,c\n1.200,\"9,50 €\",0.5\n", "", "--decimal comma");
+    rejects("a\n950\n1.200\n", "", "--decimal comma");
     check("a,b\n\"1,200\",$9.50\n", "", "{'a':1200,'b':'$9.50'}", "thousands");
 }
 
@@ -134,9 +160,11 @@ fn notes_below_a_table_are_skipped() {
     check(format!("{table}\nBonn,,\n"), "--footer-rows 0", &with_bonn, "");
 }
 
+/// The row was sent with a warning, so each sum over the topic was doubled.
 #[test]
-fn a_row_of_totals_is_pointed_out() {
-    check("a,b\nx,1\nTotal,1\n", "", "{'a':'x','b':1}{'a':'Total','b':1}", "\"Total\" in row 3");
+fn a_row_of_totals_needs_a_flag() {
+    rejects("a,b\nx,1\nTotal,1\n", "", "\"Total\" in row 3 suggests a row of totals");
+    check("a,b\nx,1\nTotal,1\n", "--footer-rows 0", "{'a':'x','b':1}{'a':'Total','b':1}", "\"Total\" in row 3");
     check("a,b\nx,1\nTotal,1\n", "--footer-rows 1", "{'a':'x','b':1}", "");
     check("a\n0.1\n0.2\n4\n4.3\n", "", "{'a':0.1}{'a':0.2}{'a':4}{'a':4.3}", "row 5 may have totals");
 }

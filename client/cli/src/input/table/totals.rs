@@ -1,4 +1,4 @@
-//! Notices rows of totals, by their label or by their sums. They are sent, because only a person can be sure.
+//! Notices rows of totals, by their label or by their sums. Only a person can be sure, so it skips none.
 
 use csv::StringRecord;
 use highwater_common::wording::count;
@@ -76,6 +76,14 @@ impl Totals {
                 sum.addends += u64::from(value != 0.0);
             }
         }
+    }
+
+    /// Asks for a decision about rows with a label. A sum alone may be chance.
+    pub(super) fn question(&self) -> Option<String> {
+        let first = self.labelled.first.as_ref()?;
+        Some(format!(
+            "{first} suggests a row of totals: skip the last rows with --footer-rows N, or send all with --footer-rows 0"
+        ))
     }
 
     pub(super) fn warning(&self) -> Option<String> {
