@@ -143,3 +143,13 @@ fn a_mistake_has_its_place_and_registers_nothing() {
     }
     assert_eq!(fixture.latest(), [""; 0]);
 }
+
+/// The registry took another scale with a warning, and readers with the new schema got 1.25 for the price 12.50.
+#[test]
+fn another_scale_of_a_decimal_is_incompatible() {
+    let node = NodeWithFolder::new();
+    let price = |scale: u32| format!(r#"{{"type":"bytes","logicalType":"decimal","precision":9,"scale":{scale}}}"#);
+    node.register("prices", &price(2));
+    let rejected = node.feed(UNHEALTHY, "schema register - --type avro -s prices", &price(3));
+    assert!(rejected.stderr.contains("old values get another meaning"), "{}", rejected.stderr);
+}

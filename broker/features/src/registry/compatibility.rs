@@ -115,6 +115,8 @@ fn compare(
                 }
             }
         }
+        let misreadings = new.schema.misreadings(&old, &mut steps).map_err(invalid_schema)?;
+        findings.problems.extend(misreadings.into_iter().map(sentence));
         if findings.warnings.is_empty() {
             let warnings = new.schema.warnings(&old, &mut steps).map_err(invalid_schema)?;
             findings.warnings.extend(warnings.into_iter().map(sentence));

@@ -249,6 +249,8 @@ async fn compare_here(
             let problems = candidate.schema.compare(old, *role, policy, &mut steps).map_err(wrong)?;
             candidate.problems.extend(problems.iter().map(|problem| format!("{name}: {problem}")));
         }
+        let misreadings = candidate.schema.misreadings(old, &mut steps).map_err(wrong)?;
+        candidate.problems.extend(misreadings.iter().map(|problem| format!("{name}: {problem}")));
         let warnings = candidate.schema.warnings(old, &mut steps).map_err(wrong)?;
         candidate.warnings.extend(warnings.iter().map(|warning| format!("{name}: {warning}")));
     }

@@ -25,7 +25,22 @@ impl AvroSchema {
     }
 
     pub(crate) fn warnings(&self, old: &Self, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
-        AvroComparison::new(self, old, Role::Reader, steps).report(|_| true, Difference::is_warning)
+        self.other_meanings(old, false, steps)
+    }
+
+    pub(crate) fn misreadings(&self, old: &Self, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
+        self.other_meanings(old, true, steps)
+    }
+
+    /// Reports the changes of logical types: those from one to another, or else those from or to a plain type.
+    fn other_meanings(&self, old: &Self, both_have_one: bool, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
+        let mut comparison = AvroComparison::new(self, old, Role::Reader, steps);
+        let Sides { reader, writer, .. } = comparison.sides;
+        let has_two = |pair: &Pair| reader[pair.reader].logical.is_some() && writer[pair.writer].logical.is_some();
+        comparison.report(
+            |_| true,
+            |difference| matches!(difference, Difference::Logical(pair) if has_two(pair) == both_have_one),
+        )
     }
 }
 

@@ -162,20 +162,25 @@ fn problems_and_steps_have_limits() {
     assert_has(union.compare(&union, Role::Reader, Policy::Strict, &mut Steps::default()).unwrap_err(), "steps");
 }
 
+/// Another scale was only a warning, and a reader with the new schema got 1.25 for the price 12.50.
 #[test]
-fn another_logical_type_is_only_a_warning() {
-    let warnings = |new: &str, old: &str| {
+fn another_logical_type_is_a_misreading() {
+    let findings = |new: &str, old: &str| {
         let (new, old) = (with_type(&format!("['null',{new}]")), with_type(old));
         assert_eq!(problems(&new, &old, Role::Reader), [""; 0]);
-        let warnings = schema(&new).warnings(&schema(&old), &mut Steps::default()).unwrap();
-        warnings.iter().map(ToString::to_string).collect::<String>()
+        [Schema::misreadings, Schema::warnings].map(|find| {
+            let found = find(&schema(&new), &schema(&old), &mut Steps::default()).unwrap();
+            found.iter().map(ToString::to_string).collect::<String>()
+        })
     };
-    assert_eq!(
-        warnings(&logical("long", "timestamp-micros"), &logical("long", "timestamp-millis")),
-        "Order.a: the new schema has timestamp-micros, and the old one has timestamp-millis, so old values get another \
-         meaning; keep timestamp-millis, and add a field for the new values"
-    );
-    assert_has(warnings("'long'", &logical("int", "date")), "has plain long, and the old one has date");
-    assert_has(warnings(&array(&decimal(9, 3)), &array(&decimal(9, 2))), "Order.a[]: the new schema has decimal");
-    assert_eq!(warnings(&decimal(12, 2), &decimal(9, 2)), "");
+    let expected = "Order.a: the new schema has timestamp-micros, and the old one has timestamp-millis, so old values get \
+                    another meaning; keep timestamp-millis, and add a field for the new values";
+    assert_eq!(findings(&logical("long", "timestamp-micros"), &logical("long", "timestamp-millis")), [expected, ""]);
+
+    let [misreadings, warnings] = findings("'long'", &logical("int", "date"));
+    assert_eq!(misreadings, "");
+    assert_has(warnings, "has plain long, and the old one has date");
+    let [misreadings, _] = findings(&array(&decimal(9, 3)), &array(&decimal(9, 2)));
+    assert_has(misreadings, "Order.a[]: the new schema has decimal");
+    assert_eq!(findings(&decimal(12, 2), &decimal(9, 2)), ["", ""]);
 }
