@@ -48,6 +48,16 @@ fn records_that_do_not_fit_are_counted() {
     assert!(done.code == OK && done.stderr.contains("1 record did not fit"), "{}", done.stderr);
 }
 
+/// The newest 1,000 amounts were whole, so the older fractions were null, and the sum was wrong.
+#[test]
+fn older_records_fit_their_columns() {
+    let broker = TestNode::start(&[]);
+    let records = "{\"amount\":19.5}\n".to_owned() + &"{\"amount\":20}\n".repeat(1_000);
+    broker.ok(&["produce", "orders", "--create"], records);
+    let (done, _) = sql(&broker, &["orders", "--print"]);
+    assert!(done.code == OK && !done.stderr.contains("did not fit"), "{}", done.stderr);
+}
+
 #[test]
 fn a_failure_says_what_to_do_and_leaves_no_file() {
     let broker = TestNode::start(&[]);
@@ -100,9 +110,7 @@ fn the_doubts_of_a_table_are_repeated() {
     broker.ok(&["archive", "t", "--to", lake, "-e", "--column", "b:long", "--accept-loss"], "");
     fs::write(format!("{lake}/metadata/00000-a.metadata.json"), "{}").expect("writes");
     let (done, _) = sql(&broker, &["t", "--archive", lake, "--print"]);
-    for doubt in
-        ["removed tombstones", "a catalog's commits", "1 record in the table did not fit", "[\"b\"] were added later"]
-    {
+    for doubt in ["removed tombstones", "a catalog's commits", "1 record did not fit"] {
         assert!(done.stderr.contains(doubt), "{}", done.stderr);
     }
 }

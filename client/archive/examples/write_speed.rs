@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use highwater_archive::files::Writer;
-use highwater_archive::rows::{Format, Record, propose};
+use highwater_archive::rows::{Format, Proposal, Record};
 use highwater_protocol::random::Random;
 
 /// As in the program.
@@ -19,7 +19,7 @@ fn main() {
 
     let mut random = Random(1);
     let values: Vec<_> = (0..50_000).map(|_| event(&mut random)).collect();
-    let columns = propose(&values[..1_000].iter().map(String::as_bytes).collect::<Vec<_>>());
+    let columns = Proposal::of(&values[..1_000].iter().map(String::as_bytes).collect::<Vec<_>>()).columns_with_room();
     println!("{} columns, {} bytes a value", columns.len(), values[0].len());
     let format = Format::Json(columns);
     let schema = format.first_schema().expect("a proposal is valid");

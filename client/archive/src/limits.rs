@@ -48,6 +48,8 @@ pub const FETCH_BUFFER_BYTES: usize = 16 << 20;
 pub const SAMPLE_RECORDS: usize = 1_000;
 pub const SAMPLE_BYTES: usize = 16 << 20;
 pub const SAMPLE_PARTITIONS: usize = 20;
+/// The oldest values that the proposal for a new table looks at, too.
+pub const PROPOSAL_BYTES: usize = 64 << 20;
 /// The newest change events of a table that a query takes its types from.
 pub const SAMPLE_EVENTS: usize = 20_000;
 /// With so many stored files, the archiver commits before its time.

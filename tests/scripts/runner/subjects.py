@@ -30,7 +30,7 @@ SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
 OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a", "a4d44f9f"]
 PIPELINES = ["logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
-ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell".split()
+ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell values".split()
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
 
 # The tests that have a subject of their own. The subjects `operations`, `disks` and `units` have all others.
@@ -146,7 +146,7 @@ SUBJECTS = [
         ],
         install="INSTALL_ONLY=1 tests/pipelines/functions/run",
     ),
-    Subject("archive", ["tests/archive/run minio changes current"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
+    Subject("archive", ["tests/archive/run minio changes current values"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
     Subject(
         "bucket",
         ["tests/bucket/run", "tests/bucket/locked", "tests/bucket/azure"],

@@ -8,8 +8,8 @@ use highwater_iceberg::{Offsets, Position, Schema};
 use super::{Decisions, Ends, NO_EPOCH, Reader, Source, Step, id_of};
 use crate::error::{Error, Result};
 use crate::files::{Writer, last_texts};
-use crate::limits::{SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
-use crate::rows::{Format, kafka};
+use crate::limits::{PROPOSAL_BYTES, SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
+use crate::rows::{Format, Proposal, kafka};
 
 /// With fewer values, as after many deletions, a sample reaches further back.
 const ENOUGH_VALUES: usize = SAMPLE_RECORDS / 2;
@@ -86,6 +86,33 @@ impl Source {
             }
             each = each.saturating_mul(2);
         }
+    }
+
+    /// Looks at all values, or in a large topic at the oldest and the newest.
+    pub async fn proposal(&self) -> Result<Proposal> {
+        let (_, ends) = self.describe().await?;
+        let decisions = Decisions { accepts_loss: true, if_replaced: None };
+        let mut reader = Reader::open(self, None, Some(ends), decisions).await?;
+
+        let mut proposal = Proposal::default();
+        let mut bytes = 0;
+        while bytes < PROPOSAL_BYTES {
+            let batch = match reader.next().await? {
+                Step::Batch(batch) => batch,
+                Step::Idle => continue,
+                Step::End => return Ok(proposal),
+            };
+            for record in batch.iter() {
+                bytes += [record.key, record.value].into_iter().flatten().map(<[u8]>::len).sum::<usize>();
+                if let Some(value) = record.value {
+                    proposal.add(value);
+                }
+            }
+        }
+        drop(reader);
+
+        self.sample().await?.values().iter().for_each(|value| proposal.add(value));
+        Ok(proposal)
     }
 
     /// Turns a sample into the rows of a new table, and stores nothing.

@@ -47,7 +47,7 @@ pub(crate) struct Converter {
 
 enum Reading {
     Raw,
-    Json { value_leaf: usize, plan: Plan },
+    Json { value_leaf: usize, plan: Plan, declared: Vec<DeclaredColumn> },
     Schema,
 }
 
@@ -94,12 +94,34 @@ impl Converter {
         record: &Record<'_>,
         schema: Option<Result<Arc<RecordSchema>, String>>,
     ) -> Result<Option<SourceIndex>, String> {
-        if !matches!(self.reading, Reading::Schema) || record.value.is_none() {
+        let Some(value) = record.value else { return Ok(None) };
+        if !matches!(self.reading, Reading::Schema) {
+            self.widen_declared(value);
             return Ok(None);
         }
         record.split(Part::Value)?;
         let schema = schema.expect("the caller looks up the schema that a record names")?;
         self.source_of(record, Part::Value, schema).map(Some)
+    }
+
+    /// Widens the declared columns that are too narrow for a value, as far as Iceberg allows.
+    fn widen_declared(&mut self, value: &[u8]) {
+        let Reading::Json { declared, .. } = &self.reading else { return };
+        if declared.iter().all(|column| column.widest().is_none()) {
+            return;
+        }
+        let text = value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value);
+        let Ok(json) = Json::parse(text, &mut self.tokens) else { return };
+
+        let mut wider = Vec::new();
+        for column in declared {
+            wider.extend(column.widened_for(json).map(|outline| (column.name.clone(), outline)));
+        }
+        if !wider.is_empty() {
+            self.columns = self.columns.widened(&wider).expect("it adds no column");
+            self.reading = json_reading(&self.columns.schema, declared).expect("a wider type is no conflict");
+            self.changes += 1;
+        }
     }
 
     /// Returns the source of a key, unless its bytes only seem to have this schema.
@@ -197,7 +219,7 @@ impl Converter {
 
     /// Returns whether the columns have all of the value.
     fn write_plain(&mut self, value: &[u8], row: &mut Row<'_>) -> Result<bool, String> {
-        let Reading::Json { value_leaf, plan } = &self.reading else { return Ok(false) };
+        let Reading::Json { value_leaf, plan, .. } = &self.reading else { return Ok(false) };
         let text = value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value);
         let json = Json::parse(text, &mut self.tokens).map_err(|mistake| format!("the value {mistake}"))?;
         row.leaves.push_bytes(*value_leaf, 0, text);
@@ -228,7 +250,13 @@ impl Converter {
 fn json_reading(table: &Schema, declared: &[DeclaredColumn]) -> Result<Reading, String> {
     let value =
         DeclaredColumn { name: VALUE_COLUMN.to_owned(), outline: Outline::Json, epoch_scale: None, path: vec![] };
-    let plan = Plan::new(&table.fields, declared);
+    let mut declared = declared.to_vec();
+    for column in &mut declared {
+        let field = table.fields.iter().find(|field| names::source(field, true).as_ref() == Some(&column.name));
+        column.widen_to(&field.expect("widening has added it").kind);
+    }
+
+    let plan = Plan::new(&table.fields, &declared);
     if let Some((name, kind)) = plan.conflict().or(Plan::new(&table.fields, &[value]).conflict()) {
         return Err(format!(
             "the table's column {name:?} has the type {kind}, and cannot change to the declared one; declare a column with \
@@ -239,5 +267,5 @@ fn json_reading(table: &Schema, declared: &[DeclaredColumn]) -> Result<Reading, 
     let mut columns = with_leaves(&table.fields, 0);
     let value = columns.find(|(field, _)| names::source(field, true).as_deref() == Some(VALUE_COLUMN));
     let (_, leaves) = value.expect("widening has added it");
-    Ok(Reading::Json { value_leaf: leaves.start, plan })
+    Ok(Reading::Json { value_leaf: leaves.start, plan, declared })
 }

@@ -7,7 +7,9 @@ use highwater_iceberg::Type;
 use highwater_schema::Outline;
 
 use super::columns::{DECIMAL_DIGITS, holds, scalar_type};
+use super::json::Json;
 use super::names::split_quoted;
+use super::scalar;
 use crate::limits;
 
 /// Each type, and for a time that is a number, the power of ten that turns it into microseconds.
@@ -35,7 +37,7 @@ const TYPES: [(&str, Outline, Option<i32>); 17] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredColumn {
     pub(super) name: String,
-    pub(super) outline: Outline,
+    pub(crate) outline: Outline,
     pub(super) epoch_scale: Option<i32>,
     /// The keys and indexes on the way to its value.
     pub(super) path: Vec<String>,
@@ -52,6 +54,50 @@ impl DeclaredColumn {
         let is_wider = types.is_some_and(|(narrow, wide)| narrow != wide && holds(&wide, &narrow));
         let has_same_values = self.path == other.path && self.epoch_scale == other.epoch_scale;
         has_same_values && (self.outline == other.outline || is_wider)
+    }
+
+    /// Returns its JSON pointer.
+    pub(crate) fn pointer(&self) -> String {
+        let mut pointer = String::new();
+        for key in &self.path {
+            pointer.push('/');
+            pointer.push_str(&key.replace('~', "~0").replace('/', "~1"));
+        }
+        pointer
+    }
+
+    /// Returns its part of a record's value.
+    pub(super) fn find<'a>(&self, value: Json<'a>) -> Option<Json<'a>> {
+        self.path.iter().try_fold(value, |json, key| json.member(key))
+    }
+
+    /// Returns the widest type that Iceberg lets the column become, unless it has that type.
+    pub(super) fn widest(&self) -> Option<Outline> {
+        match self.outline {
+            Outline::Int => Some(Outline::Long),
+            Outline::Float => Some(Outline::Double),
+            Outline::Decimal { precision: ..DECIMAL_DIGITS, scale } => {
+                Some(Outline::Decimal { precision: DECIMAL_DIGITS, scale })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the [`Self::widest`] type, if only that holds the column's part of a record's value.
+    pub(super) fn widened_for(&self, value: Json<'_>) -> Option<Outline> {
+        let widest = self.widest()?;
+        let json = self.find(value)?;
+        let fits = |outline| scalar::convert(json, outline).is_some();
+        (!fits(&self.outline) && fits(&widest)).then(|| widest.clone())
+    }
+
+    /// Takes the type of the table's column, if that was widened after the declaration.
+    pub(super) fn widen_to(&mut self, kind: &Type) {
+        if let Some(widest) = self.widest()
+            && scalar_type(&widest).as_ref() == Some(kind)
+        {
+            self.outline = widest;
+        }
     }
 }
 
@@ -95,12 +141,7 @@ impl fmt::Display for DeclaredColumn {
             let (type_name, ..) = known.expect("it has one of the types");
             write!(f, "{type_name}=")?;
         }
-
-        for key in &self.path {
-            let escaped = key.replace('~', "~0").replace('/', "~1");
-            write!(f, "/{escaped}")?;
-        }
-        Ok(())
+        f.write_str(&self.pointer())
     }
 }
 

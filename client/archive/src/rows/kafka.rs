@@ -18,7 +18,7 @@ pub(crate) const DECODED_KEY: &str = "kafka_key_decoded";
 const KEY: &str = "kafka_key";
 const HEADERS: &str = "kafka_headers";
 const TOMBSTONE: &str = "kafka_tombstone";
-pub(super) const NAMES: [&str; 8] = [PARTITION, OFFSET, TIMESTAMP, KEY, HEADERS, TOMBSTONE, VALUE, ERROR];
+pub(crate) const NAMES: [&str; 8] = [PARTITION, OFFSET, TIMESTAMP, KEY, HEADERS, TOMBSTONE, VALUE, ERROR];
 /// A header has two.
 pub(super) const LEAVES: usize = NAMES.len() + 1;
 

@@ -29,6 +29,6 @@ pub use drift::Drift;
 pub use format::Format;
 pub(crate) use format::VALUE_COLUMN;
 pub(crate) use meanings::{OPEN_SCALE, decimal_text};
-pub use proposal::{propose, unmatched};
+pub use proposal::{Proposal, unmatched};
 pub use record::Record;
 pub(crate) use scalar::decimal_bytes;

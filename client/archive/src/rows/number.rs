@@ -71,6 +71,11 @@ pub(crate) fn keeps_digits(text: &str, number: f64) -> bool {
     text.len() <= 15 || digits(text) == digits(&format!("{number:e}"))
 }
 
+/// Whether it is a whole number of which a double changes some digits. Such a number may be an id.
+pub(super) fn is_too_long_for_double(text: &str) -> bool {
+    text.len() > 15 && text.bytes().all(|byte| matches!(byte, b'-' | b'0'..=b'9')) && double(text).is_none()
+}
+
 pub(super) fn float(text: &str) -> Option<f64> {
     let number: f32 = text.parse().ok()?;
     stands_for(text, number.into(), &number, FLOAT_DIGITS).then_some(number.into())

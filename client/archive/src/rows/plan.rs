@@ -11,7 +11,7 @@ use super::columns::{as_stored, ends_in_json, holds, scalar_type};
 use super::json::{Json, Kind};
 use super::leaves::{self, Leaves, with_leaves};
 use super::scalar::{self, Scalar, decimal_bytes};
-use super::{DeclaredColumn, Drift, meanings, names};
+use super::{DeclaredColumn, Drift, meanings, names, number};
 use crate::limits;
 
 /// The columns that take a value, and the plans for the values within it.
@@ -25,13 +25,13 @@ pub(super) struct Plan {
 /// The row that is being written.
 pub(super) struct Row<'a> {
     pub leaves: &'a mut Leaves,
-    /// One for each column, field or item that stays null because its value does not fit.
+    /// One for each column, field or item whose value does not fit.
     pub errors: Vec<String>,
     /// Whether the columns have all of the value.
     pub is_complete: bool,
     pub drift: &'a mut Drift,
     first_cell: usize,
-    /// The fields and items of the present column that are null because they do not fit.
+    /// The fields and items of the present column that do not fit.
     misfits: Vec<Misfit>,
 }
 
@@ -40,6 +40,7 @@ struct Node {
     name: String,
     leaves: Range<usize>,
     is_required: bool,
+    is_double: bool,
     /// The definition level at which it is there.
     definition: i16,
     /// The repetition level of its items, if it is a list or a map.
@@ -167,6 +168,12 @@ impl<'a> Row<'a> {
         Self { first_cell: leaves.cells, leaves, drift, errors: Vec::new(), misfits: Vec::new(), is_complete: true }
     }
 
+    fn add_misfit(&mut self, misfit: Misfit) {
+        if self.misfits.len() < limits::ROW_ERRORS {
+            self.misfits.push(misfit);
+        }
+    }
+
     fn check_cells(&self) -> Result<(), Misfit> {
         if self.leaves.cells - self.first_cell <= limits::ROW_CELLS {
             return Ok(());
@@ -278,6 +285,7 @@ impl Node {
             name,
             leaves,
             is_required: field.is_required,
+            is_double: field.kind == Type::Double,
             definition,
             repetition: item_levels.repetition,
             conversion,
@@ -324,6 +332,9 @@ impl Node {
             _ => false,
         };
         if is_written || self.write_cast(json, repetition, row) {
+            if self.is_double && number::is_too_long_for_double(&json.content()) {
+                row.add_misfit(misfit(format!("{} is rounded in the type double", shortened(json.raw()))));
+            }
             return Ok(());
         }
         self.write_misfit(self.rejection(json), repetition, row)
@@ -357,9 +368,7 @@ impl Node {
             return Err(misfit);
         }
         row.leaves.push_nulls(self.leaves.clone(), repetition, self.definition - 1);
-        if row.misfits.len() < limits::ROW_ERRORS {
-            row.misfits.push(misfit);
-        }
+        row.add_misfit(misfit);
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! Proposes columns for the format `json` from a sample of values.
+//! Proposes columns for the format `json` from the values that they are to hold.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -8,8 +8,8 @@ use highwater_schema::Outline;
 
 use super::columns::DECIMAL_DIGITS;
 use super::format::json_names;
-use super::json::{BYTE_ORDER_MARK, Json, Kind, is_number};
-use super::{DeclaredColumn, number, scalar};
+use super::json::{BYTE_ORDER_MARK, Json, Kind, Token, is_number};
+use super::{DeclaredColumn, OPEN_SCALE, number, scalar};
 use crate::limits;
 
 /// The first type that all values of a key fit is proposed.
@@ -23,7 +23,18 @@ const CANDIDATES: [(Kind, Outline); 7] = [
     (Kind::String, Outline::Date),
 ];
 
-/// What the sample has at one path, beside nulls.
+/// Whole numbers with up to so many digits can grow a thousandfold, and still be exact as doubles.
+const SMALL_DIGITS: usize = 12;
+
+/// What some values have at each of their keys, also in inner objects. It ignores values that are no JSON objects.
+#[derive(Default)]
+pub struct Proposal {
+    root: Observed,
+    paths: usize,
+    tokens: Vec<Token>,
+}
+
+/// What the values have at one path, beside nulls.
 #[derive(Default)]
 struct Observed {
     /// Counts the paths in the order in which they first came.
@@ -32,9 +43,11 @@ struct Observed {
     objects: usize,
     /// Objects and arrays.
     nested: usize,
-    /// Without quotes, or such as `"NaN"`.
+    /// Without quotes.
     numbers: usize,
-    /// Of the numbers with or without quotes that have no exponent: how many have so many digits after the point.
+    /// The numbers that a program may have printed for a double, and those such as `"NaN"`.
+    doubles: usize,
+    /// Of the numbers with or without quotes: how many have so many digits after the point.
     scales: BTreeMap<usize, usize>,
     /// The most that they have before it.
     whole_digits: usize,
@@ -42,32 +55,53 @@ struct Observed {
     inner: HashMap<String, Observed>,
 }
 
-/// Returns a column for each of the most frequent keys, also in inner objects. It ignores values that are no JSON objects.
-pub fn propose(sample: &[&[u8]]) -> Vec<DeclaredColumn> {
-    let mut root = Observed::default();
-    let mut paths = 0;
-    let mut tokens = Vec::new();
-    for value in sample {
-        if let Ok(json) = Json::parse(value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value), &mut tokens) {
-            root.observe(json, 0, &mut paths);
+impl Proposal {
+    /// Begins with these values.
+    pub fn of(values: &[&[u8]]) -> Self {
+        let mut proposal = Self::default();
+        values.iter().for_each(|value| proposal.add(value));
+        proposal
+    }
+
+    pub fn add(&mut self, value: &[u8]) {
+        if let Ok(json) = Json::parse(value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value), &mut self.tokens) {
+            self.root.observe(json, 0, &mut self.paths);
         }
     }
 
-    let mut leaves = Vec::new();
-    root.collect(&[], &mut leaves);
-    leaves.sort_by_key(|(_, observed)| (Reverse(observed.values), observed.rank));
-    leaves.truncate(limits::PROPOSED_COLUMNS);
-
-    // A key's own name wins over one that is made of several keys, and that over one with a number.
-    leaves.sort_by_key(|(path, observed)| (path.len(), observed.rank));
-    let mut names = json_names();
-    names.keep_free(leaves.iter().map(|(path, _)| path.join("_")));
-    let mut by_rank = BTreeMap::new();
-    for (path, observed) in leaves {
-        let name = names.choose(&path.join("_"), &Type::String);
-        by_rank.insert(observed.rank, DeclaredColumn { name, outline: observed.outline(), epoch_scale: None, path });
+    /// Returns how many of the values were JSON.
+    pub fn values(&self) -> usize {
+        self.root.values
     }
-    by_rank.into_values().collect()
+
+    /// Returns a column for each of the most frequent keys, with the narrowest type that holds the values so far.
+    pub fn exact_columns(&self) -> Vec<DeclaredColumn> {
+        self.columns(|_, observed| observed.outline())
+    }
+
+    /// Returns the same columns for a table, whose types also have to hold later values.
+    pub fn columns_with_room(&self) -> Vec<DeclaredColumn> {
+        self.columns(|key, observed| observed.outline_with_room(key))
+    }
+
+    fn columns(&self, outline_of: fn(&str, &Observed) -> Outline) -> Vec<DeclaredColumn> {
+        let mut leaves = Vec::new();
+        self.root.collect(&[], &mut leaves);
+        leaves.sort_by_key(|(_, observed)| (Reverse(observed.values), observed.rank));
+        leaves.truncate(limits::PROPOSED_COLUMNS);
+
+        // A key's own name wins over one that is made of several keys, and that over one with a number.
+        leaves.sort_by_key(|(path, observed)| (path.len(), observed.rank));
+        let mut names = json_names();
+        names.keep_free(leaves.iter().map(|(path, _)| path.join("_")));
+        let mut by_rank = BTreeMap::new();
+        for (path, observed) in leaves {
+            let name = names.choose(&path.join("_"), &Type::String);
+            let outline = outline_of(path.last().expect("a leaf has a key"), observed);
+            by_rank.insert(observed.rank, DeclaredColumn { name, outline, epoch_scale: None, path });
+        }
+        by_rank.into_values().collect()
+    }
 }
 
 /// Returns the columns that no JSON value of the sample has anything for. Without any JSON, there is nothing to tell.
@@ -77,7 +111,7 @@ pub fn unmatched<'a>(mut columns: Vec<&'a DeclaredColumn>, sample: &[&[u8]]) -> 
     for value in sample {
         if let Ok(json) = Json::parse(value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value), &mut tokens) {
             has_json = true;
-            columns.retain(|column| column.path.iter().try_fold(json, |json, key| json.member(key)).is_none());
+            columns.retain(|column| column.find(json).is_none());
         }
     }
     if has_json { columns } else { Vec::new() }
@@ -87,18 +121,20 @@ impl Observed {
     fn observe(&mut self, json: Json<'_>, level: usize, paths: &mut usize) {
         self.values += 1;
         self.nested += usize::from(matches!(json.kind(), Kind::Object | Kind::Array));
-        self.numbers += usize::from(json.is_double());
-        self.count_digits(&json.content());
+        let is_number = json.kind() == Kind::Number;
+        let double = if is_number { number::double(json.raw()) } else { None };
+        self.numbers += usize::from(is_number);
+        self.doubles += usize::from(if is_number { double.is_some() } else { json.is_double() });
+        self.count_digits(json);
 
         for (is_ruled_out, (kind, outline)) in self.is_ruled_out.iter_mut().zip(&CANDIDATES) {
-            // A number such as `10.0` is whole only by chance.
-            let is_fraction =
-                *kind == Kind::Number && *outline != Outline::Double && json.raw().contains(['.', 'e', 'E']);
             let fits = || match outline {
-                Outline::Double => number::double(json.raw()).is_some(),
+                Outline::Double => double.is_some_and(|double| number::keeps_digits(json.raw(), double)),
+                // A number such as `10.0` is whole only by chance.
+                _ if is_number && json.raw().contains(['.', 'e', 'E']) => false,
                 _ => scalar::convert(json, outline).is_some(),
             };
-            *is_ruled_out = *is_ruled_out || json.kind() != *kind || is_fraction || !fits();
+            *is_ruled_out = *is_ruled_out || json.kind() != *kind || !fits();
         }
         if json.kind() != Kind::Object || level == limits::PROPOSED_LEVELS {
             return;
@@ -107,7 +143,10 @@ impl Observed {
         self.objects += 1;
         for (key, value) in json.members().filter(|(_, value)| value.kind() != Kind::Null) {
             let key = key.content();
-            if !self.inner.contains_key(&*key) && *paths < limits::SAMPLED_KEYS && is_printable(&key) {
+            // The keys of a map get no columns, so they need not use up the limit.
+            let has_room =
+                *paths < limits::SAMPLED_KEYS && (level == 0 || self.inner.len() <= limits::PROPOSED_INNER_KEYS);
+            if !self.inner.contains_key(&*key) && has_room && is_printable(&key) {
                 *paths += 1;
                 self.inner.insert(key.to_string(), Observed { rank: *paths, ..Observed::default() });
             }
@@ -129,12 +168,23 @@ impl Observed {
         }
     }
 
-    fn count_digits(&mut self, text: &str) {
-        if is_number(text) && !text.contains(['e', 'E']) {
-            let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-            self.whole_digits = self.whole_digits.max(whole.len());
-            *self.scales.entry(fraction.len()).or_default() += 1;
+    fn count_digits(&mut self, json: Json<'_>) {
+        let text = json.content();
+        if !is_number(&text) {
+            return;
         }
+        let (whole_digits, scale) = if !text.contains(['e', 'E']) {
+            let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+            (whole.trim_start_matches('-').len(), fraction.len())
+        } else if json.kind() == Kind::Number
+            && let Some((whole_digits, scale)) = number::digits(&text)
+        {
+            (whole_digits as usize, scale as usize)
+        } else {
+            return;
+        };
+        self.whole_digits = self.whole_digits.max(whole_digits);
+        *self.scales.entry(scale).or_default() += 1;
     }
 
     fn outline(&self) -> Outline {
@@ -148,11 +198,24 @@ impl Observed {
             decimal
         } else if self.nested > 0 {
             Outline::Json
-        } else if self.numbers == self.values {
-            // As text, they would be compared wrongly without a warning.
+        } else if self.doubles == self.values {
             Outline::Double
         } else {
             Outline::String
+        }
+    }
+
+    /// Iceberg cannot turn an integer into a fraction, or give a decimal more digits after its point.
+    fn outline_with_room(&self, key: &str) -> Outline {
+        match self.outline() {
+            exact if is_id(key) => exact,
+            // Many programs write 20.0 as 20.
+            Outline::Long if self.whole_digits <= SMALL_DIGITS => Outline::Double,
+            Outline::Decimal { scale, .. } if scale > OPEN_SCALE && self.doubles == self.values => Outline::Double,
+            Outline::Decimal { precision, scale } if scale < OPEN_SCALE => {
+                Outline::Decimal { precision, scale: OPEN_SCALE.min(precision - self.whole_digits as u32) }
+            }
+            exact => exact,
         }
     }
 
@@ -167,6 +230,12 @@ impl Observed {
     }
 }
 
+/// Whether a key is named like `id`, `user_id` or `userId`.
+fn is_id(key: &str) -> bool {
+    let last_word = key.rsplit(['_', '-', '.', ' ']).next().unwrap_or(key);
+    last_word.eq_ignore_ascii_case("id") || key.ends_with("Id")
+}
+
 /// A proposal is shown on a terminal, and the names of three levels have to fit into one.
 fn is_printable(key: &str) -> bool {
     key.len() < limits::COLUMN_NAME_BYTES / limits::PROPOSED_LEVELS - 2 && !key.contains(char::is_control)
@@ -177,8 +246,15 @@ mod tests {
     use super::*;
     use crate::rows::Format;
 
+    fn proposal(sample: &[&str]) -> Proposal {
+        Proposal::of(&sample.iter().map(|value| value.as_bytes()).collect::<Vec<_>>())
+    }
+
     fn proposed(sample: &[&str]) -> Vec<String> {
-        let columns = propose(&sample.iter().map(|value| value.as_bytes()).collect::<Vec<_>>());
+        texts(proposal(sample).exact_columns())
+    }
+
+    fn texts(columns: Vec<DeclaredColumn>) -> Vec<String> {
         Format::Json(columns.clone()).first_schema().unwrap();
         columns.iter().map(ToString::to_string).collect()
     }
@@ -194,6 +270,26 @@ mod tests {
         let expected = "id:long=/id price:double=/price at:timestamptz=/at user_id:string=/user/id user_new:boolean=/user/new \
                         tags:json=/tags odd:string=/odd day:date=/day big:decimal(38,0)=/big";
         assert_eq!(proposed(&sample).join(" "), expected);
+    }
+
+    /// These were doubles, which changed their last digits.
+    #[test]
+    fn no_number_gets_a_type_that_rounds_it() {
+        let sample = [
+            r#"{"cents":99999999999999.99,"mixed":9007199254740993,"huge":9007199254740993}"#,
+            r#"{"cents":0.5,"mixed":1e-3,"huge":1e300}"#,
+        ];
+        let expected = "cents:decimal(38,2)=/cents mixed:decimal(38,3)=/mixed huge:string=/huge";
+        assert_eq!(proposed(&sample).join(" "), expected);
+    }
+
+    /// A table got `amount:long` while all amounts were whole, and later ones such as 19.99 were null.
+    #[test]
+    fn the_columns_of_a_table_leave_room() {
+        let sample = [r#"{"amount":20,"price":"9.99","at":1799131310573,"userId":7,"rate":0.10000000000000001}"#];
+        let expected =
+            "amount:double=/amount price:decimal(38,9)=/price at:long=/at userId:long=/userId rate:double=/rate";
+        assert_eq!(texts(proposal(&sample).columns_with_room()).join(" "), expected);
     }
 
     #[test]

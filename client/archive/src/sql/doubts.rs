@@ -1,11 +1,10 @@
 //! All that a table knows of why a query over it may not be right.
 
-use highwater_common::wording::count;
 use highwater_iceberg::Table;
 
 use crate::archiver::{MISSED_TOMBSTONES, stored_format};
 use crate::error::Result;
-use crate::rows::{Format, kafka};
+use crate::rows::{DeclaredColumn, Format, kafka};
 
 /// Returns a warning for each doubt.
 pub async fn doubts(table: &Table) -> Result<Vec<String>> {
@@ -35,39 +34,28 @@ pub async fn doubts(table: &Table) -> Result<Vec<String>> {
         ));
     }
 
-    let misfits = table.survey(kafka::ERROR).await?.values;
-    if misfits > 0 {
+    // Such a table gets its columns with its first records. Any other late field is right: older records did not have it.
+    let first_id = table.first_schema_id().map(|id| id.max(1));
+    if stored_format(table)? == Format::Schema && is_late(table, first_id, kafka::DECODED_KEY) {
         doubts.push(format!(
-            "{} in the table did not fit, so some columns are null there: see the column kafka_error",
-            count(misfits, "record")
+            "the column {} was added later, and is null in older rows: there, only kafka_key has the keys",
+            kafka::DECODED_KEY
         ));
     }
-    doubts.extend(late_columns(table, &stored_format(table)?));
     Ok(doubts)
 }
 
-/// A later field of a schema is no such column, since the older records did not have it.
-fn late_columns(table: &Table, format: &Format) -> Option<String> {
-    let (candidates, source, first_id) = match format {
-        Format::Raw => return None,
-        Format::Json(columns) => {
-            (columns.iter().map(|column| column.name()).collect(), "value", table.first_schema_id()?)
-        }
-        // Such a table gets its columns with its first records.
-        Format::Schema => (vec![kafka::DECODED_KEY], "kafka_key", table.first_schema_id()?.max(1)),
-    };
-    let first = table.schema_by_id(first_id)?.field_ids();
+/// Returns the declared columns that the oldest rows of a table lack.
+pub(super) fn late_columns(table: &Table) -> Result<Vec<DeclaredColumn>> {
+    let Format::Json(mut columns) = stored_format(table)? else { return Ok(Vec::new()) };
+    let first_id = table.first_schema_id();
+    columns.retain(|column| is_late(table, first_id, column.name()));
+    Ok(columns)
+}
 
-    let mut names = Vec::new();
-    for field in &table.schema().fields {
-        if candidates.contains(&field.name.as_str()) && !first.contains(&field.id) {
-            names.push(&field.name);
-        }
-    }
-    if names.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "the columns {names:?} were added later, and are null in older rows: there, only `{source}` has their values"
-    ))
+/// Whether the table has a column that an earlier schema lacks.
+fn is_late(table: &Table, schema_id: Option<i32>, name: &str) -> bool {
+    let Some(earlier) = schema_id.and_then(|id| table.schema_by_id(id)) else { return false };
+    let field = table.schema().fields.iter().find(|field| field.name == name);
+    field.is_some_and(|field| earlier.fields.iter().all(|old| old.id != field.id))
 }

@@ -2,22 +2,32 @@
 
 use highwater_iceberg::Table;
 
-use super::current::{JsonEvents, changes_of_columns, row_fields};
+use super::checks::Checks;
+use super::current::{JsonEvents, changes_of_columns};
+use super::doubts::late_columns;
 use super::script::{Bucket, COLUMNS_FILE, Script};
 use crate::Error;
 use crate::files::{Writer, last_texts};
 use crate::limits::{SAMPLE_BYTES, SAMPLE_EVENTS};
 use crate::reader::{Reader, Source, Step};
-use crate::rows::VALUE_COLUMN;
+use crate::rows::{DeclaredColumn, Format, Proposal, VALUE_COLUMN, kafka};
 
 /// An empty folder that is filled. The caller deletes it.
+#[derive(Default)]
 pub struct Folder {
     script: Script,
     files: usize,
     /// The rows of those files that have a `kafka_error`.
     misfits: u64,
+    /// Those of the table.
+    table_misfits: u64,
+    late_columns: Vec<DeclaredColumn>,
+    /// If the values choose the columns.
+    proposal: Option<Proposal>,
     /// If the values are JSON, and the query may ask for current rows.
     events: Option<JsonEvents>,
+    /// Whether the records are added again, after [`Folder::retype`].
+    is_second_reading: bool,
 }
 
 /// Why the files are incomplete.
@@ -35,15 +45,22 @@ impl Folder {
     /// `path` is absolute.
     pub fn new(path: &str, topic: &str) -> Self {
         let script = Script { topic: topic.to_owned(), folder: path.to_owned(), ..Script::default() };
-        Self { script, files: 0, misfits: 0, events: None }
+        Self { script, ..Self::default() }
     }
 
     /// Adds the table as it was loaded. The copy stays readable when an archiver deletes old versions of the metadata.
-    pub fn add_table(&mut self, table: &Table, bucket: Option<Bucket>) -> Result<(), FolderError> {
+    pub async fn add_table(&mut self, table: &Table, bucket: Option<Bucket>) -> Result<(), FolderError> {
         self.script.metadata = Some(self.write("table.metadata.json", &table.metadata_json())?);
         self.script.bucket = bucket;
         self.script.repeats = table.offsets().is_some_and(|offsets| offsets.repeats);
+        self.table_misfits = table.survey(kafka::ERROR).await.map_err(Error::from)?.values;
+        self.late_columns = late_columns(table)?;
         Ok(())
+    }
+
+    /// Lets the values choose the columns of the format `json`. Returns those of a sample, which [`Folder::retype`] corrects.
+    pub fn propose_columns(&mut self, sample: &[&[u8]]) -> Format {
+        Format::Json(self.proposal.insert(Proposal::of(sample)).exact_columns())
     }
 
     /// Adds all records of a reader that has an end, if their keys, values and headers have at most `max_bytes`.
@@ -70,8 +87,8 @@ impl Folder {
                     return Err(FolderError::TooLarge { topic: source.topic.clone() });
                 }
                 bytes_left -= bytes;
-                if let Some((events, value)) = self.events.as_mut().zip(record.value) {
-                    events.add(record.key, value);
+                if let Some(value) = record.value.filter(|_| !self.is_second_reading) {
+                    self.observe(record.key, value);
                 }
             }
 
@@ -119,17 +136,23 @@ impl Folder {
         Ok(())
     }
 
-    /// If a column of change events has had several types, this deletes the files, and gives the writer types that hold all
-    /// values. Returns whether it did: then add the records again.
-    pub fn retype(&mut self, writer: &mut Writer, table: Option<&Table>) -> Result<bool, FolderError> {
-        if row_fields(writer.schema()).is_none() {
-            return Ok(false);
-        }
-        // A writer looks at the values only when they go into a file.
-        writer.flush();
-        self.add_files(writer)?;
-        let Some(retyped) = writer.with_common_types() else { return Ok(false) };
+    /// If the records need other columns than the writer of this format has, this deletes the files, and gives the writer
+    /// columns that hold all values. Returns whether it did: then add the records again.
+    pub fn retype(&mut self, writer: &mut Writer, format: &Format, table: Option<&Table>) -> Result<bool, FolderError> {
+        let retyped = if let Some(proposal) = &self.proposal {
+            let needed = Format::Json(proposal.exact_columns());
+            (needed != *format).then(|| Writer::without_table(&needed, None).expect("a proposal is valid"))
+        } else if *format == Format::Schema {
+            // A writer looks at the values only when they go into a file.
+            writer.flush();
+            self.add_files(writer)?;
+            writer.with_common_types()
+        } else {
+            None
+        };
+        let Some(retyped) = retyped else { return Ok(false) };
         *writer = retyped;
+        self.is_second_reading = true;
 
         for number in 1..=std::mem::take(&mut self.files) {
             let path = format!("{}/{}", self.script.folder, records_file(number));
@@ -158,7 +181,20 @@ impl Folder {
         }
         // This gives the views all columns, also if there is no record.
         self.write(COLUMNS_FILE, &writer.empty_file())?;
-        Ok((self.script, self.misfits))
+
+        let misfits = self.misfits + self.table_misfits;
+        let has_table = self.script.metadata.is_some();
+        self.script.checks = Checks::new(writer.schema(), misfits > 0, &self.late_columns, has_table);
+        Ok((self.script, misfits))
+    }
+
+    fn observe(&mut self, key: Option<&[u8]>, value: &[u8]) {
+        if let Some(events) = &mut self.events {
+            events.add(key, value);
+        }
+        if let Some(proposal) = &mut self.proposal {
+            proposal.add(value);
+        }
     }
 
     fn add_files(&mut self, writer: &mut Writer) -> Result<(), FolderError> {

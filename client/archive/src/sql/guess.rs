@@ -2,14 +2,14 @@
 
 use serde_json::value::RawValue;
 
-use crate::rows::{Format, Record, propose};
+use crate::rows::{Format, Proposal, Record};
 
 /// Returns the format that most of these values have. The others still become rows, with their errors.
 pub fn guess_format(sample: &[&[u8]]) -> Format {
     if holds_for_most(sample, names_schema) {
         return Format::Schema;
     }
-    let columns = propose(sample);
+    let columns = Proposal::of(sample).exact_columns();
     if sample.is_empty() || !columns.is_empty() || holds_for_most(sample, is_json) {
         return Format::Json(columns);
     }

@@ -2,6 +2,7 @@
 //!
 //! Nothing here runs a query. Both parts meet at the snapshot's offsets, so each record is there once.
 
+mod checks;
 mod current;
 mod doubts;
 mod folder;

@@ -2,7 +2,8 @@
 
 use highwater_bucket::url::NAME_IN_ENDPOINT;
 
-use super::current::{Changes, MACROS};
+use super::checks::{self, Checks};
+use super::current::{self, Changes};
 
 /// Offsets order the records of a partition, whatever their timestamps say. Only timestamps can compare partitions, in which a key
 /// may be after partitions were added.
@@ -34,6 +35,7 @@ pub struct Script {
     pub(super) retyped: Vec<String>,
     /// If the records are change events.
     pub(super) changes: Option<Changes>,
+    pub(super) checks: Checks,
 }
 
 /// Where DuckDB finds a table in S3.
@@ -103,21 +105,26 @@ impl Script {
                 format!("SELECT {columns} FROM iceberg_scan({})\n  UNION ALL BY NAME\n  {rows}", quoted_text(metadata));
         }
 
-        let all = self.view("");
-        let latest = self.view("_latest");
+        if self.changes.is_some() || self.checks.has_late_columns() {
+            statements.push(current::MACROS.trim_end().to_owned());
+        }
+        if !self.checks.is_empty() {
+            statements.push(checks::MACROS.to_owned());
+        }
+        let mut create = |view: &str, query: &str| statements.push(format!("CREATE TEMP VIEW {view} AS\n  {query}"));
+
+        // Each view checks its own rows: a record that a newer one has replaced fails no query of the latest records.
+        let unchecked = self.view(if self.checks.is_empty() { "" } else { " unchecked" });
+        create(&unchecked, &rows);
+        if !self.checks.is_empty() {
+            create(&self.view(""), &self.checks.checked(&self.topic, &format!("SELECT * FROM {unchecked}")));
+        }
+
         let order = if self.repeats { "kafka_timestamp DESC NULLS LAST, " } else { "" };
-        statements.push(format!("CREATE TEMP VIEW {all} AS\n  {rows}"));
-        statements.push(format!(
-            "CREATE TEMP VIEW {latest} AS\n  {}",
-            LATEST.replace("<order>", order).replace("<topic>", &all)
-        ));
+        let latest = LATEST.replace("<order>", order).replace("<topic>", &unchecked);
+        create(&self.view("_latest"), &self.checks.checked(&self.topic, &latest));
         if let Some(changes) = &self.changes {
-            statements.push(MACROS.trim_end().to_owned());
-            statements.push(format!(
-                "CREATE TEMP VIEW {} AS\n  {}",
-                self.view(CURRENT),
-                changes.query(&all, self.repeats)
-            ));
+            create(&self.view(CURRENT), &changes.query(&unchecked, self.repeats));
         }
         statements.iter().flat_map(|statement| [statement, ";\n"]).collect()
     }

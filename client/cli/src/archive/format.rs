@@ -3,7 +3,7 @@
 use std::io::{BufRead, IsTerminal};
 
 use highwater_archive::reader::{Preview, Source};
-use highwater_archive::rows::{DeclaredColumn, Format, propose, unmatched};
+use highwater_archive::rows::{DeclaredColumn, Format, unmatched};
 use highwater_common::wording::count;
 
 use crate::failure::Failure;
@@ -42,11 +42,10 @@ impl FormatFlags {
     }
 }
 
-/// Prints the columns that the newest records suggest, and returns them if the user takes them.
+/// Prints the columns that the records suggest, and returns them if the user takes them.
 pub(super) async fn proposed_columns(source: &Source, yes: bool) -> Result<Vec<DeclaredColumn>, Failure> {
-    let sample = source.sample().await?;
-    let sample = sample.values();
-    let columns = propose(&sample);
+    let proposal = source.proposal().await?;
+    let columns = proposal.columns_with_room();
     if columns.is_empty() {
         eprintln!(
             "highwater: found no JSON fields to propose as columns; --column adds one later, for the rows from then on"
@@ -54,7 +53,7 @@ pub(super) async fn proposed_columns(source: &Source, yes: bool) -> Result<Vec<D
         return Ok(columns);
     }
 
-    eprintln!("Columns for the fields of the newest {}:", count(sample.len(), "record"));
+    eprintln!("Columns for the fields of {}:", count(proposal.values(), "record"));
     for column in &columns {
         let text = column.to_string();
         eprintln!("  --column {}", escaped(&shlex::try_quote(&text).unwrap_or_default()));

@@ -58,7 +58,7 @@ impl Views {
             if let Some(duckdb) = duckdb {
                 duckdb.require(Script::extensions(bucket.is_some())).await?;
             }
-            folder.add_table(table, bucket).map_err(|error| explained(error, arguments))?;
+            folder.add_table(table, bucket).await.map_err(|error| explained(error, arguments))?;
             for doubt in doubts(table).await? {
                 eprintln!("highwater: {topic}: {}", escaped(&doubt));
             }
@@ -74,10 +74,9 @@ impl Views {
         };
         let (script, misfits) = folder.finish(writer).map_err(|error| explained(error, arguments))?;
         if misfits > 0 {
-            let advice = if table.is_none() { "; --format and --column choose other types" } else { "" };
             let records = count(misfits, "record");
             eprintln!(
-                "highwater: {topic}: {records} did not fit, so some columns are null there: see the column kafka_error{advice}"
+                "highwater: {topic}: {records} did not fit, so a query that needs their values fails: see the column kafka_error"
             );
         }
         warn_about_current_rows(arguments, topic, &script, missing);
@@ -162,7 +161,7 @@ async fn read_topic(
     let topic = client.admin().describe_topic(name).await?;
     let retry = RetryPolicy::new(Some(arguments.max_wait), |message| eprintln!("highwater: {message}"));
     let mut source = Source { client, topic: topic.name.clone(), codec: None, retry };
-    let format = choose_format(arguments, table, &mut source).await?;
+    let format = choose_format(arguments, table, &mut source, folder).await?;
     let mut writer = writer(&format, table)?;
     watch_for_changes(arguments, &format, table, folder).await?;
 
@@ -189,7 +188,7 @@ async fn read_topic(
         }
         let reader = Reader::open(&source, from.clone(), Some(ends.clone()), decisions).await?;
         folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await?;
-        if folder.retype(&mut writer, table)? {
+        if folder.retype(&mut writer, &format, table)? {
             let reader = Reader::open(&source, from, Some(ends), decisions).await?;
             folder.add_records(&source, reader, &mut writer, arguments.max_size, &|_| {}).await?;
         }
@@ -214,15 +213,15 @@ async fn choose_format(
     arguments: &SqlArguments,
     table: Option<&Table>,
     source: &mut Source,
+    folder: &mut Folder,
 ) -> Result<Format, Failure> {
     let named = table.map(stored_format).transpose()?.or(arguments.format.chosen()?);
     let format = match named.clone() {
-        Some(Format::Json(columns)) if columns.is_empty() && table.is_none() => match guess(source).await? {
-            json @ Format::Json(_) => json,
-            _ => Format::Json(columns),
-        },
+        Some(Format::Json(columns)) if columns.is_empty() && table.is_none() => {
+            folder.propose_columns(&source.sample().await?.values())
+        }
         Some(format) => format,
-        None => guess(source).await?,
+        None => guess(source, folder).await?,
     };
     if format != Format::Schema {
         return Ok(format);
@@ -240,9 +239,13 @@ async fn choose_format(
     Ok(format)
 }
 
-async fn guess(source: &Source) -> Result<Format, Failure> {
+async fn guess(source: &Source, folder: &mut Folder) -> Result<Format, Failure> {
     let sample = source.sample().await?;
-    Ok(guess_format(&sample.values()))
+    let values = sample.values();
+    Ok(match guess_format(&values) {
+        Format::Json(_) => folder.propose_columns(&values),
+        format => format,
+    })
 }
 
 fn writer(format: &Format, table: Option<&Table>) -> Result<Writer, Failure> {

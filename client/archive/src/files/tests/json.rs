@@ -57,11 +57,11 @@ fn a_raw_row_has_all_of_its_record() {
 
 #[test]
 fn a_value_fills_a_column_only_if_the_column_holds_it() {
-    check("int", &[("-2147483648", Some("-2147483648")), ("2147483648", None), ("1.5", None), ("[]", None)]);
+    check("int", &[("-2147483648", Some("-2147483648")), ("1e19", None), ("1.5", None), ("[]", None)]);
     check("long", &[(r#""12""#, Some("12")), (r#""012""#, None), ("true", None)]);
-    check("double", &[("0.5", Some("0.5")), ("9007199254740993", Some("9007199254740992.0")), ("1e400", None)]);
-    check("float", &[("1.1", Some("1.1")), ("1e39", None)]);
-    check("decimal(4,2)", &[("-12.3", Some("-12.30")), ("123", None), ("0.001", None)]);
+    check("double", &[("0.5", Some("0.5")), ("9007199254740992", Some("9007199254740992.0")), ("1e400", None)]);
+    check("float", &[("1.1", Some("1.1")), ("1e400", None)]);
+    check("decimal(4,2)", &[("-12.3", Some("-12.30")), ("1e36", None), ("0.001", None)]);
     check("decimal(18,2)", &[("-1234567890123456.78", Some("-1234567890123456.78"))]);
     check("decimal(19,1)", &[("-999999999999999999.9", Some("-999999999999999999.9"))]);
     check("boolean", &[("false", Some("false")), ("0", None)]);
@@ -76,6 +76,37 @@ fn a_value_fills_a_column_only_if_the_column_holds_it() {
     );
     check("timestamp", &[(r#""1969-12-31 23:59:59.999999""#, time), (r#""1970-01-01T00:00Z""#, None)]);
     check("timestamp_s", &[("-0.000001", time), ("1767225600000", None)]);
+}
+
+/// These values were null, although Iceberg lets their columns grow.
+#[test]
+fn a_declared_column_is_widened_for_a_value() {
+    let format = json_format(&["n:int", "f:float", "d:decimal(4,2)"]);
+    let large = br#"{"n":5000000000,"f":0.1234567891,"d":12345.5}"#;
+    let expected = "n=5000000000 f=0.1234567891 d=12345.50";
+
+    let mut writer = writer(&format);
+    writer.push(&record(br#"{"n":1,"f":0.5,"d":1}"#), None);
+    let mut files = finish(&mut writer);
+    writer.push(&record(large), None);
+    files.extend(finish(&mut writer));
+    let rows = values(&merged(&files, writer.schema()));
+    assert!(rows[0].ends_with("n=1 f=0.5 d=1.00") && rows[1].ends_with(expected), "{rows:?}");
+
+    // The table's property still has the narrow types.
+    let mut next = writer_of(&format, writer.schema()).unwrap();
+    next.push(&record(large), None);
+    assert_eq!(next.schema(), writer.schema());
+    assert!(values(&finish(&mut next))[0].ends_with(expected));
+}
+
+/// An id became another id, and nothing in its row said so.
+#[test]
+fn a_whole_number_that_a_double_rounds_has_an_error() {
+    let mut writer = writer(&json_format(&["a:double"]));
+    writer.push(&record(br#"{"a":9007199254740993}"#), None);
+    let row = values(&finish(&mut writer)).remove(0);
+    assert!(row.contains("column a: 9007199254740993 is rounded") && row.ends_with("a=9007199254740992.0"), "{row}");
 }
 
 #[test]

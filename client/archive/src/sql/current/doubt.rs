@@ -11,7 +11,6 @@ pub(super) enum Doubt {
     Retyped,
     LostArray,
     Base64,
-    Rounded,
 }
 
 /// The columns of each doubt.
@@ -57,9 +56,6 @@ impl Doubt {
             Self::Base64 => {
                 "may be decimals in base64, whose scale the events lack: give the converter schemas.enable=true or \
                  decimal.format=NUMERIC, and take a snapshot"
-            }
-            Self::Rounded => {
-                "need more than 38 digits, and are rounded to doubles: the topic's column value has all digits"
             }
         }
     }

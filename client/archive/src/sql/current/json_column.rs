@@ -123,8 +123,6 @@ impl JsonColumn {
         doubts.add_if(self.has_several_kinds || self.has_several_declarations, Doubt::Retyped, name);
         doubts.add_if(self.has_long_array && self.has_null_in_update, Doubt::LostArray, name);
         if !has_schema {
-            let is_rounded = self.numbers.exceeds_double && !self.numbers.fit_decimal();
-            doubts.add_if(is_rounded && self.kind == Some(CellKind::Number), Doubt::Rounded, name);
             doubts.add_if(self.has_padded_base64 && !self.has_other_text, Doubt::Base64, name);
         }
     }
@@ -191,7 +189,7 @@ impl JsonColumn {
                 format!("highwater_unrounded({text}, 0, {name})::BIGINT")
             }
             _ if needs_decimal && numbers.fit_decimal() => decimal(name, &text, numbers.scale),
-            _ => format!("{text}::DOUBLE"),
+            _ => format!("highwater_short({text}, {name})::DOUBLE"),
         }
     }
 }

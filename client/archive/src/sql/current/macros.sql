@@ -34,6 +34,8 @@ CREATE OR REPLACE TEMP MACRO highwater_unrounded(text, scale, name) AS [if(
   error('the column ' || name || ' has ' || exact || ', which its type would round: read it from the topic''s column value'), exact)
   FOR exact IN [text]
 ][1];
+CREATE OR REPLACE TEMP MACRO highwater_short(text, name) AS if(regexp_matches(replace(text, '.', ''), '[1-9]\d{16}0*[1-9]'),
+  error('the column ' || name || ' has ' || text || ', which a double would round: read it from the topic''s column value'), text);
 CREATE OR REPLACE TEMP MACRO highwater_no_number(cell, name) AS if(json_type(cell) IN ('BIGINT', 'UBIGINT', 'DOUBLE'),
   error('the column ' || name || ' has the number ' || cell || ', and only nulls in the newer events: '
     || 'read it from the topic''s column value'), cell);

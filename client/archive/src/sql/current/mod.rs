@@ -9,7 +9,7 @@ mod json_column;
 mod schema;
 
 pub(super) use json::JsonEvents;
-pub(super) use schema::{changes_of_columns, row_fields};
+pub(super) use schema::changes_of_columns;
 
 use super::script::{quoted_name, quoted_text};
 use crate::limits;

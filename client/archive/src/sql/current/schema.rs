@@ -13,7 +13,7 @@ const IS_KEY_DECODED: &str =
     "kafka_key_decoded IS NOT NULL AND NOT regexp_matches(coalesce(kafka_error, ''), 'kafka_key_decoded| more$')";
 
 /// Returns the columns of the database's table, if these are the columns of change events.
-pub(in crate::sql) fn row_fields(schema: &Schema) -> Option<&[Field]> {
+fn row_fields(schema: &Schema) -> Option<&[Field]> {
     match ["op", "before", "after"].map(|name| column(schema, name).map(|field| &field.kind)) {
         [Some(Type::String), Some(Type::Struct(_)), Some(Type::Struct(fields))] => Some(fields),
         _ => None,
