@@ -54,7 +54,7 @@ def evict(folders: list[pathlib.Path]) -> None:
 
 def trigger(broker: Broker, work: Work) -> None:
     if work in TRIGGERS:
-        run("highwater", "topic", "alter", TOPIC, "--set", TRIGGERS[work], *broker.client)
+        run("highwater", "topic", "alter", TOPIC, "--set", TRIGGERS[work], "--yes", *broker.client)
 
 
 def progress_bytes(folders: list[pathlib.Path], work: Work | None) -> int:

@@ -235,7 +235,7 @@ case $tool:$verb in
       describe:clients | describe:ips) highwater quota list ;;
       *:[!t]*) refuse "only topics, users, clients and addresses can be changed" ;;
       describe:*) names=$(chosen); for one in $names; do highwater topic describe --configs "$one"; done ;;
-      alter:*) highwater topic alter "$topic" "$@" ;;
+      alter:*) highwater topic alter --yes "$topic" "$@" ;;
       *) refuse "use --describe or --alter" ;;
     esac ;;
   kafka-consumer-groups:list) groups ;;

@@ -1,10 +1,11 @@
-//! A change of settings says how many records it deletes.
+//! A change of settings says how many records it deletes, and needs consent if it deletes any.
 
 use highwater_tests::clock::now_ms;
+use highwater_tests::command::USAGE;
 use highwater_tests::node::TestNode;
 use serde_json::json;
 
-use crate::restore::run;
+use crate::restore::{fails, run};
 
 /// Writes three records that are two days old, and a new one.
 fn fill(broker: &TestNode, topic: &str) {
@@ -42,6 +43,33 @@ fn each_way_to_a_stricter_cleanup_counts_its_records() {
     check("cluster config 1 --set log.retention.ms=1d --dry-run", "", &["3 of 4 records in plain"]);
     check("apply - --dry-run", "[topics.kept.settings]\n\"retention.ms\" = \"1d\"\n", &["3 of 4 records in kept"]);
 
-    check("topic alter kept --set retention.ms=30", "", &["4 of 4 records in kept"]);
-    check("cluster config --set log.retention.ms=30", "", &["4 of 4 records in plain"]);
+    check("topic alter kept --set retention.ms=30 --yes", "", &["4 of 4 records in kept"]);
+    check("cluster config --set log.retention.ms=30 --yes", "", &["4 of 4 records in plain"]);
+}
+
+/// In a script, `retention.ms=30` printed that it deletes all records, deleted them, and exited with 0.
+#[test]
+fn a_script_deletes_no_records_without_yes() {
+    let broker = TestNode::start(&[("log.retention.hours", "24")]);
+    run(&broker, "cluster config --set log.retention.ms=5d", "");
+    for topic in ["empty", "full"] {
+        run(&broker, &format!("topic create {topic} -p 1"), "");
+    }
+    fill(&broker, "full");
+    let state = || run(&broker, "export", "").text().to_owned();
+    let before = state();
+
+    for command in [
+        "topic alter full --set retention.ms=30",
+        "topic alter full --set retention.bytes=1 --partitions 2",
+        "topic alter empty full --append cleanup.policy=compact",
+        "cluster config --unset log.retention.ms",
+        "cluster config 1 --set log.retention.ms=30",
+    ] {
+        fails(&broker, USAGE, command, "add --yes");
+    }
+    assert_eq!(state(), before);
+
+    run(&broker, "topic alter empty --set retention.ms=30", "");
+    run(&broker, "topic alter full --set retention.ms=3d", "");
 }

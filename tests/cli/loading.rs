@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use highwater_tests::command::{DEADLINE, ERROR, finish};
+use highwater_tests::command::{DEADLINE, ERROR, USAGE, finish};
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 use serde_json::json;
@@ -148,10 +148,11 @@ fn a_load_says_what_its_topic_will_delete() {
     let broker = with_topic();
     let rows = "sku,counted\nA,2020-01-01\nA,2020-01-02\n";
     let path = file(&broker, "stock.csv", rows);
-    let load = |target: &str, input| {
-        run(&broker, &format!("produce {target} --input csv --key-column sku --timestamp-column counted -q"), input)
-            .stderr
-    };
+    let flags = "--input csv --key-column sku --timestamp-column counted -q";
+    fails(&broker, USAGE, &format!("produce t {path} {flags}"), "add --yes to send these records");
+    assert_eq!(broker.consumed(&["t"]), "");
+
+    let load = |target: &str, input| run(&broker, &format!("produce {target} {flags} --yes"), input).stderr;
     for target in ["t", "t --dry-run", "new --create"] {
         let stderr = load(&format!("{target} {path}"), "");
         assert!(stderr.contains("retention may delete 2 of 2 records") && stderr.lines().count() == 1, "{stderr}");

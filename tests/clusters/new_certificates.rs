@@ -153,7 +153,7 @@ fn a_clock_that_jumps_a_year_stops_no_running_node() {
         cluster.set_program(node, &clock.program());
     }
     let (mut cluster, all) = start(cluster);
-    cluster.operate(&["topic", "alter", TOPIC, "--set", "retention.ms=-1"]);
+    cluster.operate(&["topic", "alter", TOPIC, "--set", "retention.ms=-1", "--yes"]);
     let (runtime, bootstrap) = (Runtime::new().expect("a runtime"), cluster.bootstrap());
     let load = Load::start(&runtime, &bootstrap, "load", Some(Tls::directory(all.of_operator())));
     load.continues();

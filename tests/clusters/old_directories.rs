@@ -96,7 +96,7 @@ fn wait_until_seen(cluster: &Cluster, witness: usize, act: impl Fn()) {
 fn touch_controller(cluster: &Cluster) {
     let value =
         format!("retention.ms={}", 1_000_000_000 + std::time::UNIX_EPOCH.elapsed().expect("a time").subsec_micros());
-    cluster.operate(&["topic", "alter", "t", "--set", &value]);
+    cluster.operate(&["topic", "alter", "t", "--set", &value, "--yes"]);
 }
 
 /// The old copy and a node that was behind elected leaders without acknowledged records, and the good copy was replaced.

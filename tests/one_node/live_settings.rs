@@ -119,7 +119,7 @@ fn defaults_of_topics_apply_to_existing_topics() {
     assert_eq!(fixture.produce(2000), ErrorCode::MessageTooLarge);
     fixture.change("--unset message.max.bytes --set log.segment.bytes=1MiB");
     (0..3).for_each(|_| assert_eq!(fixture.produce(700_000), ErrorCode::None));
-    fixture.change("--set log.retention.bytes=1");
+    fixture.change("--set log.retention.bytes=1 --yes");
     wait::until("old records are deleted", WITHIN, || {
         calls::fetch(&mut fixture.wire, "t", 0, 0).expect("answers").error_code != 0
     });

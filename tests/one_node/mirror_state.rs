@@ -276,7 +276,7 @@ async fn no_topic_is_copied_without_its_acls() {
 
     on_source("acl deny orders describe cluster");
     on_source("topic create second");
-    on_source("topic alter first --set retention.ms=77");
+    on_source("topic alter first --set retention.ms=77 --yes");
     target.hurry();
     target.wait_for_finding("DESCRIBE on the cluster").await;
     target.wait_for_topic("first", 1, "retention.ms=77").await;
@@ -449,7 +449,7 @@ async fn a_tiered_copy_of_a_topic_that_becomes_compacted_keeps_all_records() {
     target.run(&format!("mirror create old --source {} --tier", source.address()));
     target.wait_for_topic("prices", 1, "remote.storage.enable=true").await;
 
-    source.run("topic alter prices --set cleanup.policy=compact");
+    source.run("topic alter prices --set cleanup.policy=compact --yes");
     target.hurry();
     target
         .wait_for_topic(

@@ -23,7 +23,13 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
     }
 }
 
-/// Prints warnings of what a change destroys or stops. If there are any, a terminal asks, and a script goes on.
+/// Prints the warnings about records that a change deletes. If there are any, the change is a [`destruction`].
+pub(crate) fn deletion(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
+    warn(warnings);
+    destruction(what, yes || warnings.is_empty())
+}
+
+/// Prints the warnings about a change that destroys nothing. If there are any, a terminal asks, and a script goes on.
 pub(crate) fn despite(warnings: &[String], what: &str, yes: bool) -> Result<(), Failure> {
     warn(warnings);
     destruction(what, yes || warnings.is_empty() || !has_terminal())

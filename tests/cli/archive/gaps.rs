@@ -130,7 +130,7 @@ fn a_table_that_vanishes_is_not_begun_again_over_its_files() {
 #[test]
 fn an_archive_that_is_too_far_behind_a_compacted_topic_warns() {
     let fixture = ArchivedTopic::new();
-    fixture.ok("topic alter t --set cleanup.policy=compact --set delete.retention.ms=0", "");
+    fixture.ok("topic alter t --set cleanup.policy=compact --set delete.retention.ms=0 --yes", "");
     for warns in [false, true] {
         fixture.ok("produce t --input json", r#"{"key": "k", "value": "v"}"#);
         let stderr = fixture.ok("archive t --to ~ -e", "").stderr;

@@ -25,7 +25,7 @@ pub struct ConfigArguments {
     /// Check the changes without making them.
     #[arg(long, requires = "changes")]
     dry_run: bool,
-    /// Skip the confirmation prompt of a change that deletes records.
+    /// Confirm a change that deletes records, without a prompt. A script needs this for such a change.
     #[arg(short, long, requires = "changes")]
     yes: bool,
     /// Print JSON: one object per node, or one for the changes.

@@ -81,7 +81,7 @@ impl BrokerChanges {
             if validate_only {
                 let alterations: Vec<_> = resources.iter().map(|resource| (resource, &changes[..])).collect();
                 let warnings = cleanup::warnings(admin, &alterations, now_ms()).await;
-                confirm::despite(&warnings, "change these settings", yes || dry_run)?;
+                confirm::deletion(&warnings, "change these settings", yes || dry_run)?;
             }
         }
 

@@ -136,7 +136,7 @@ pub struct ProduceArguments {
     /// Skip the records that a failed run has written; its message names the point.
     #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
     resume: Option<ResumePoint>,
-    /// Skip the confirmation prompt for records that the topic would not keep.
+    /// Send a file without a prompt, although the topic would not keep all its records. A script needs this for such a file.
     #[arg(short, long)]
     yes: bool,
     /// Omit the summary.
@@ -320,7 +320,7 @@ async fn check_files<'a>(
         checker.check(records).await?;
     }
     let warnings = checker.topics.map(TopicChecks::finish).unwrap_or_default();
-    confirm::despite(&warnings, "send these records", arguments.yes || arguments.dry_run)?;
+    confirm::deletion(&warnings, "send these records", arguments.yes || arguments.dry_run)?;
     Ok(files)
 }
 

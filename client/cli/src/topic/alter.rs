@@ -23,7 +23,7 @@ pub struct AlterArguments {
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
-    /// Skip the confirmation prompt of a change that deletes records.
+    /// Confirm a change that deletes records, without a prompt. A script needs this for such a change.
     #[arg(short, long)]
     yes: bool,
     /// Print JSON, one object per topic.
@@ -51,26 +51,32 @@ struct TopicChanges {
     partitions: Option<i32>,
 }
 
-/// Runs `topic alter`. The cluster checks all changes of a topic before it gets any.
+/// Runs `topic alter`. No topic changes before the cluster has checked all changes, and the user has confirmed them.
 pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
     let partitions = arguments.changes.partitions;
     let changes = arguments.changes.list();
-    for name in &arguments.topics.all() {
+    let names = arguments.topics.all();
+
+    let mut warnings = Vec::new();
+    for name in &names {
         let resource = ConfigResource::Topic(name.clone());
         if let Some(total) = partitions {
             admin.create_partitions(name, total, true).await?;
         }
         if !changes.is_empty() {
             check_names(&client, &resource, &changes).await?;
-            let warnings = cleanup::warnings(&admin, &[(&resource, &changes)], now_ms()).await;
-            if !warnings.is_empty() {
-                // A change that the cluster rejects deletes nothing.
-                admin.alter_configs(&resource, &changes, true).await?;
-            }
-            confirm::despite(&warnings, &format!("change topic {name}"), arguments.yes || arguments.dry_run)?;
-            admin.alter_configs(&resource, &changes, arguments.dry_run).await?;
+            admin.alter_configs(&resource, &changes, true).await?;
+            warnings.extend(cleanup::warnings(&admin, &[(&resource, &changes)], now_ms()).await);
+        }
+    }
+    let noun = if names.len() == 1 { "topic" } else { "topics" };
+    confirm::deletion(&warnings, &format!("change {noun} {}", names.join(", ")), arguments.yes || arguments.dry_run)?;
+
+    for name in &names {
+        if !changes.is_empty() && !arguments.dry_run {
+            admin.alter_configs(&ConfigResource::Topic(name.clone()), &changes, false).await?;
         }
         if let Some(total) = partitions.filter(|_| !arguments.dry_run) {
             admin.create_partitions(name, total, false).await?;
