@@ -103,8 +103,8 @@ impl Schema {
         }
     }
 
-    /// Changes that [`Self::compare`] accepts as Avro's own check does, although readers get other values: from one logical
-    /// type or decimal scale to another. A registry rejects them.
+    /// Changes that [`Self::compare`] accepts as Avro's own check does, although readers get other values: from one
+    /// logical type or decimal scale to another. A registry rejects them.
     pub fn misreadings(&self, old: &Schema, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         match (&self.0, &old.0) {
             (Parsed::Avro(new), Parsed::Avro(old)) => new.misreadings(old, steps),
@@ -112,7 +112,7 @@ impl Schema {
         }
     }
 
-    /// Changes that are compatible, but may give old values another meaning: adding or removing one of Avro's logical types.
+    /// Changes that are compatible, but may give old values another meaning: adding or removing a logical type of Avro.
     pub fn warnings(&self, old: &Schema, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         match (&self.0, &old.0) {
             (Parsed::Avro(new), Parsed::Avro(old)) => new.warnings(old, steps),

@@ -8,7 +8,7 @@ use highwater_schema::Outline;
 use super::script::{quoted_name, quoted_text};
 use crate::rows::{DeclaredColumn, kafka};
 
-/// Reads the texts of `kafka_error`. An error that is not about the timestamp, a header or a column is about the whole value.
+/// These read `kafka_error`. An error that is not about the timestamp, a header or a column is about the whole value.
 pub(super) const MACROS: &str = r"CREATE OR REPLACE TEMP MACRO highwater_is_misfit(cell, name, errors) AS CASE
   WHEN errors IS NULL THEN false
   WHEN contains(errors, 'column ' || name || ':') OR contains(errors, 'column ' || name || '.')
@@ -87,7 +87,8 @@ impl Checks {
             self.advice
         ));
         let mut cases = format!(
-            "WHEN highwater_is_misfit({cell}, {name_text}, kafka_error) THEN highwater_lacking({place}, kafka_error || {advice})"
+            "WHEN highwater_is_misfit({cell}, {name_text}, kafka_error) \
+             THEN highwater_lacking({place}, kafka_error || {advice})"
         );
         if let Some(LateColumn { pointer, .. }) = self.late.iter().find(|column| column.name == name) {
             let why = quoted_text(&format!("the table got the column later. Read it as value ->> {pointer}"));

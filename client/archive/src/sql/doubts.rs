@@ -34,7 +34,7 @@ pub async fn doubts(table: &Table) -> Result<Vec<String>> {
         ));
     }
 
-    // Such a table gets its columns with its first records. Any other late field is right: older records did not have it.
+    // Such a table gets its columns with its first records. Other late fields were not in the older records.
     let first_id = table.first_schema_id().map(|id| id.max(1));
     if stored_format(table)? == Format::Schema && is_late(table, first_id, kafka::DECODED_KEY) {
         doubts.push(format!(

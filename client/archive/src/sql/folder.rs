@@ -58,7 +58,7 @@ impl Folder {
         Ok(())
     }
 
-    /// Lets the values choose the columns of the format `json`. Returns those of a sample, which [`Folder::retype`] corrects.
+    /// Lets the values choose the columns of JSON. Returns those of a sample, which [`Folder::retype`] corrects.
     pub fn propose_columns(&mut self, sample: &[&[u8]]) -> Format {
         Format::Json(self.proposal.insert(Proposal::of(sample)).exact_columns())
     }
@@ -136,8 +136,8 @@ impl Folder {
         Ok(())
     }
 
-    /// If the records need other columns than the writer of this format has, this deletes the files, and gives the writer
-    /// columns that hold all values. Returns whether it did: then add the records again.
+    /// If the records need other columns than the writer of this format has, this deletes the files, and gives the
+    /// writer columns that hold all values. Returns whether it did: then add the records again.
     pub fn retype(&mut self, writer: &mut Writer, format: &Format, table: Option<&Table>) -> Result<bool, FolderError> {
         let retyped = if let Some(proposal) = &self.proposal {
             let needed = Format::Json(proposal.exact_columns());

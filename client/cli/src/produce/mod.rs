@@ -136,7 +136,7 @@ pub struct ProduceArguments {
     /// Skip the records that a failed run has written; its message names the point.
     #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
     resume: Option<ResumePoint>,
-    /// Send a file without a prompt, although the topic would not keep all its records. A script needs this for such a file.
+    /// Send a file whose records the topic would not all keep, without a prompt. A script needs this for such a file.
     #[arg(short, long)]
     yes: bool,
     /// Omit the summary.

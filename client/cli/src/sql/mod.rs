@@ -41,8 +41,8 @@ Examples:
 
 The view TOPIC has every committed record, as of the start of the command. TOPIC_latest has the newest record of each key,
 unless that is a tombstone. For Debezium's events, TOPIC_current has the rows of the database's table.
-Without a table, the newest records choose the format, and the columns get types that hold all records. A query fails if it
-needs a value that did not fit its column.";
+Without a table, the newest records choose the format, and the columns get types that hold all records.
+A query fails if it needs a value that did not fit its column.";
 
 /// Arguments of `sql`.
 #[derive(clap::Args, Clone, Debug)]

@@ -76,7 +76,8 @@ impl Views {
         if misfits > 0 {
             let records = count(misfits, "record");
             eprintln!(
-                "highwater: {topic}: {records} did not fit, so a query that needs their values fails: see the column kafka_error"
+                "highwater: {topic}: {records} did not fit, so a query that needs their values fails: \
+                 see the column kafka_error"
             );
         }
         warn_about_current_rows(arguments, topic, &script, missing);

@@ -137,7 +137,7 @@ impl<'a> Survey<'a> {
         ))
     }
 
-    /// Returns what only the user can decide, because a wrong guess would lose a row, count one twice or change a number.
+    /// Returns what only the user can decide: a wrong guess would lose a row, count one twice or change a number.
     fn question(&self, mark: Option<DecimalMark>, separator: u8) -> Option<String> {
         let flags = &self.options.flags;
         // A year may well head a column.
@@ -145,7 +145,8 @@ impl<'a> Survey<'a> {
         if let Some(number) = number.filter(|_| flags.header_row.is_none()) {
             let row = self.rows.header_row();
             return Some(format!(
-                "row {row} has the number {number}: add --header-row {row} if it is the header, or --header-row 0 if there is none"
+                "row {row} has the number {number}: add --header-row {row} if it is the header, \
+                 or --header-row 0 if there is none"
             ));
         }
         if let Some(question) =

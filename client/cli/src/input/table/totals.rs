@@ -82,7 +82,8 @@ impl Totals {
     pub(super) fn question(&self) -> Option<String> {
         let first = self.labelled.first.as_ref()?;
         Some(format!(
-            "{first} suggests a row of totals: skip the last rows with --footer-rows N, or send all with --footer-rows 0"
+            "{first} suggests a row of totals: skip the last rows with --footer-rows N, \
+             or send all with --footer-rows 0"
         ))
     }
 

@@ -173,8 +173,8 @@ fn another_logical_type_is_a_misreading() {
             found.iter().map(ToString::to_string).collect::<String>()
         })
     };
-    let expected = "Order.a: the new schema has timestamp-micros, and the old one has timestamp-millis, so old values get \
-                    another meaning; keep timestamp-millis, and add a field for the new values";
+    let expected = "Order.a: the new schema has timestamp-micros, and the old one has timestamp-millis, so old \
+                    values get another meaning; keep timestamp-millis, and add a field for the new values";
     assert_eq!(findings(&logical("long", "timestamp-micros"), &logical("long", "timestamp-millis")), [expected, ""]);
 
     let [misreadings, warnings] = findings("'long'", &logical("int", "date"));
