@@ -34,7 +34,12 @@ fn ten_of(value: &str, first: i64) -> PartitionData {
     (0..10).for_each(|_| builder.push(&Record::new(None, Some(value), 1)));
     let mut batch = builder.build().expect("builds");
     stamp(&mut batch, Offset(first), LeaderEpoch(3));
-    PartitionData { records: Some(Payload::Bytes(batch.freeze())), high_watermark: 100, ..PartitionData::default() }
+    PartitionData {
+        records: Some(Payload::Bytes(batch.freeze())),
+        high_watermark: 100,
+        last_stable_offset: 100,
+        ..PartitionData::default()
+    }
 }
 
 fn rejected(code: ErrorCode) -> PartitionData {

@@ -80,7 +80,7 @@ pub struct ConsumeArguments {
     /// Stop after this many records.
     #[arg(short, long, alias = "max-messages", value_name = "N", value_parser = units::number::<u64>(0))]
     num: Option<u64>,
-    /// Stop at the current end, or before an open transaction; in a share group, once it has no lag.
+    /// Stop at the current end, or before an open transaction; in a share group, once all records are finished.
     #[arg(short, long)]
     exit: bool,
     /// Stop after this time; fail if --num records did not arrive.
