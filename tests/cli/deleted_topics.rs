@@ -1,7 +1,7 @@
 //! A deletion makes a last backup, and a restore undoes it.
 
 use highwater_client::{Client, Record};
-use highwater_tests::command::{DEADLINE, NOT_FOUND};
+use highwater_tests::command::{DEADLINE, ERROR, NOT_FOUND};
 use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::wait;
 use serde_json::{Value, json};
@@ -89,13 +89,13 @@ fn a_subscription_continues_where_it_was_or_is_paused() {
 }
 
 #[test]
-fn a_last_backup_can_be_skipped_or_deleted_and_holds_up_no_deletion() {
+fn a_last_backup_can_be_skipped_or_deleted() {
     let bucket = Bucket::new();
     let broker = bucket.cluster(&[RARE_BACKUPS]);
     run(&broker, "topic create secret -c remote.log.copy.disable=true", "");
-    run(&broker, "topic create skipped erased unlucky", "");
+    run(&broker, "topic create skipped erased", "");
     run(&broker, "backup now", "");
-    for topic in ["secret", "skipped", "erased", "unlucky"] {
+    for topic in ["secret", "skipped", "erased"] {
         run(&broker, &format!("produce {topic}"), "a\n");
     }
     let [secret, erased] = ["secret", "erased"].map(|topic| format!("{}/{}", id_of(&broker), topic_id(&broker, topic)));
@@ -110,11 +110,68 @@ fn a_last_backup_can_be_skipped_or_deleted_and_holds_up_no_deletion() {
     run(&broker, "topic delete skipped --no-backup --yes", "");
     run(&broker, "restore --topic skipped --yes", "");
     assert_eq!(records(&broker, "skipped"), "");
+}
 
+/// While the bucket was down, a deletion went on without its last backup, and the newest records were lost for good.
+#[test]
+fn nothing_is_deleted_if_its_backup_fails_and_each_error_has_advice_that_works() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[RARE_BACKUPS]);
+    run(&broker, "topic create orders", "");
+    run(&broker, "topic create scratch -c remote.log.copy.disable=true", "");
+    run(&broker, "backup now", "");
+    run(&broker, "produce orders", "a\n");
     let elsewhere = tempfile::tempdir().expect("a directory");
     std::fs::rename(bucket.path(), elsewhere.path()).expect("moves");
-    let said = run(&broker, "topic delete unlucky --yes", "").stderr;
-    assert!(said.contains("deleted topic unlucky, but its last backup is incomplete"), "{said}");
+
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "[topics.other]\n").expect("writes");
+    let path = file.path().to_str().expect("a text");
+    let deletion = "`highwater topic delete orders --no-backup --yes`";
+    let trim = "`highwater topic trim orders --offset end --no-backup --yes`";
+    let caller = broker.caller().with("Content-Type", "application/json");
+    let in_console = |route: &str, advice: &str| {
+        let body = json!({ "topic": "orders" }).to_string();
+        let mut request = caller.with("Content-Length", &body.len().to_string()).begin("DELETE", route);
+        request.write(body.as_bytes());
+        request.answer().fails(503, advice);
+    };
+    // Each waits some seconds for the bucket.
+    std::thread::scope(|scope| {
+        scope.spawn(|| in_console("/console/api/topics", deletion));
+        scope.spawn(|| in_console("/console/api/records", trim));
+        let applied = broker.run(&["apply", path, "--prune", "topics", "--yes"], "");
+        assert!(applied.code == ERROR && applied.stderr.contains(deletion), "{}", applied.stderr);
+        fails(&broker, ERROR, "topic trim orders --offset end --yes", "add --no-backup");
+    });
+
+    // The same request has deleted the topic that needs no backup.
+    fails(&broker, NOT_FOUND, "topic describe scratch", "scratch");
+    assert_eq!(records(&broker, "orders"), "0:a,");
+    for advice in [trim, deletion] {
+        run(&broker, advice.trim_matches('`').trim_start_matches("highwater "), "");
+    }
+    fails(&broker, NOT_FOUND, "topic describe orders", "orders");
+}
+
+/// The topic was closed for its last backup. It would have rejected producers for another 30 s.
+#[test]
+fn a_topic_whose_last_backup_fails_takes_records_again_at_once() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[RARE_BACKUPS]);
+    run(&broker, "produce orders --create", "a\n");
+    run(&broker, "backup now", "");
+    // Only the last step fails, so the partition is certainly closed by then.
+    let blocked = bucket.path().join(format!("{}/{}/0/last-backup", id_of(&broker), topic_id(&broker, "orders")));
+    std::fs::create_dir_all(blocked.join("in-the-way")).expect("creates");
+
+    fails(&broker, ERROR, "topic delete orders --yes", "its last backup failed");
+    run(&broker, "produce orders -X delivery.timeout.ms=20000 -X request.timeout.ms=5000", "b\n");
+
+    std::fs::remove_dir_all(blocked).expect("deletes");
+    run(&broker, "topic delete orders --yes", "");
+    run(&broker, "restore --topic orders --yes", "");
+    assert_eq!(records(&broker, "orders"), "0:a,1:b,");
 }
 
 #[test]

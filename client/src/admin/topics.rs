@@ -113,7 +113,8 @@ impl Admin {
         checked.collect()
     }
 
-    /// Deletes a topic.
+    /// Deletes a topic. If the cluster has backups and the last one fails, the topic stays, and this returns an error.
+    /// [`Self::delete_topic_without_backup`] deletes it anyway.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         only(self.delete_topics(&[name.to_owned()]).await?)
     }
@@ -124,7 +125,8 @@ impl Admin {
         Ok(self.topic_results(names, results, "deleting topic", Operation::Delete))
     }
 
-    /// Deletes a topic. If backups are on and its last one has failed, the topic is deleted all the same, and this returns why.
+    /// Deletes a topic like [`Self::delete_topic`]. Highwater 0.5.0 deletes a topic even if its last backup fails, and
+    /// this then returns why.
     pub async fn delete_topic_with_warning(&self, name: &str) -> Result<Option<String>> {
         let names = [name.to_owned()];
         let results = self.call_delete_topics(&names).await?;

@@ -156,7 +156,11 @@ fn trim(pipeline: &Pipeline, topic: Topic, random: &mut Random) {
     let ledger = &pipeline.writers.shared.ledger;
     let offsets = ledger.lock().offsets(topic, 0);
     let chosen = if random.below(2) == 0 { offsets.len() - 1 } else { random.index(offsets.len()) };
-    pipeline.sites.active.operate(&format!("topic trim {} -p 0 --offset {} --yes", topic.name(), offsets[chosen]));
+    pipeline.sites.active.operate(&format!(
+        "topic trim {} -p 0 --offset {} --no-backup --yes",
+        topic.name(),
+        offsets[chosen]
+    ));
     ledger.lock().note_trim(topic, 0, offsets[chosen]);
 }
 

@@ -45,7 +45,7 @@ const EXPECTED: &[&str] = &[
     "work on the bucket failed",
     "failed to read records from the bucket",
     "failed to write dead letters",
-    "deleted a topic without a complete last backup",
+    "did not delete a topic, because its last backup failed",
     // A trim may be faster than the standby.
     "the source has deleted records before the mirror copied them",
 ];

@@ -1,6 +1,7 @@
 //! The last backup of topics that are about to be deleted: their newest records, and where their groups are.
 //!
-//! A deletion goes on without it, and says so. It may be what has to free a full disk while the bucket is down.
+//! A topic whose last backup fails is not deleted, and takes records again. Closing is soft state: if this node or a
+//! leader stops halfway, the topic reopens by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,14 +10,14 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _};
 use highwater_core::controller::Request;
 use highwater_core::group::SavedGroup;
-use highwater_node::peer::backups::TaskKind;
+use highwater_node::peer::backups::{TaskKind, TaskReport};
 use highwater_node::tiering::{Folder, Ownership};
 use highwater_services::shell::Shell;
 use prost::Message;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use uuid::Uuid;
 
-use super::limits::{LAST_BACKUP_PATIENCE, LAST_BACKUP_TIME, RESTORE_REQUESTS};
+use super::limits::{LAST_BACKUP_PATIENCE, LAST_BACKUP_TIME, REOPEN_TIME, RESTORE_REQUESTS};
 use super::tasks::{Reports, Task, partitions_of};
 use super::times::{Reaches, SavedReach};
 use super::{ask_controller, groups, is_copy_disabled, objects};
@@ -48,41 +49,71 @@ pub fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
         && !is_copy_disabled(shell, &image, topic)
 }
 
-/// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the reason.
+/// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the
+/// reason. These take records again.
 pub async fn back_up_last(shell: &Arc<Shell>, topic_ids: BTreeSet<Uuid>, within: Duration) -> BTreeMap<Uuid, String> {
-    let within = within.min(LAST_BACKUP_TIME);
+    let task = Task { patience: LAST_BACKUP_PATIENCE, ..Task::new(TaskKind::BackUpLast) };
+    let failures = back_up(shell, task, &topic_ids, within.min(LAST_BACKUP_TIME)).await;
+
+    // A leader that this does not reach reopens a little later by itself.
+    let reopening = Task { kind: TaskKind::Reopen, patience: Duration::ZERO, ..task };
+    let partitions = partitions_by_id(shell, failures.keys().copied());
+    drop(timeout(REOPEN_TIME, reopening.run(shell, partitions)).await);
+    failures
+}
+
+/// Returns the topics whose backups are incomplete, each with the reason.
+async fn back_up(
+    shell: &Arc<Shell>,
+    task: Task,
+    topic_ids: &BTreeSet<Uuid>,
+    within: Duration,
+) -> BTreeMap<Uuid, String> {
     let deadline = Instant::now() + within;
     let all_failed = |why: &str| topic_ids.iter().map(|id| (*id, why.to_owned())).collect();
     // A deletion that cannot happen must not keep producers waiting.
     if !matches!(timeout_at(deadline, ask_controller(shell, Request::no_change())).await, Ok(Ok(_))) {
         return all_failed("the controller did not answer");
     }
-    let image = shell.image();
-    if !image.has_backup_tasks() {
-        return all_failed("some nodes have an older release");
+    if !shell.image().has_backup_tasks() {
+        return all_failed("the cluster's upgrade is not finished");
     }
 
-    let mut partitions = Vec::new();
-    for topic in topic_ids.iter().filter_map(|id| image.topic_by_id(*id)) {
-        partitions.extend(partitions_of(topic));
-    }
     // The rest of the time is for the groups. They come last, because their consumers go on meanwhile.
-    let task = Task {
-        patience: LAST_BACKUP_PATIENCE,
-        deadline: Some(deadline - within / 4),
-        ..Task::new(TaskKind::BackUpLast)
-    };
-    let reports = task.run(shell, partitions).await;
+    let partitions = partitions_by_id(shell, topic_ids.iter().copied());
+    let reports = Task { deadline: Some(deadline - within / 4), ..task }.run(shell, partitions).await;
+    let mut failures = failures_of(&reports);
 
-    let mut failures = match timeout_at(deadline, save_groups(shell, Vec::from_iter(topic_ids.clone()), &reports)).await
-    {
-        Ok(failures) => failures,
-        Err(_) => all_failed("the offsets of its groups were not saved in time"),
+    let complete: Vec<Uuid> = topic_ids.iter().copied().filter(|id| !failures.contains_key(id)).collect();
+    if complete.is_empty() {
+        return failures;
+    }
+    let Ok(unsaved) = timeout_at(deadline, save_groups(shell, complete.clone(), &reports)).await else {
+        let why = "the offsets of its groups were not saved in time";
+        failures.extend(complete.into_iter().map(|id| (id, why.to_owned())));
+        return failures;
     };
-    for ((topic_id, partition), report) in reports.into_iter().rev() {
-        let loss = (report.lost_objects > 0).then(|| "the bucket lacks some of its old records".to_owned());
-        if let Some(why) = report.obstacle.or(loss) {
-            failures.insert(topic_id, format!("partition {partition}: {why}"));
+    failures.extend(unsaved);
+
+    // A leader that was elected meanwhile has taken records again. All others answer at once.
+    let partitions = partitions_by_id(shell, complete.into_iter().filter(|id| !failures.contains_key(id)));
+    let reports = Task { deadline: Some(deadline), ..task }.run(shell, partitions).await;
+    failures.extend(failures_of(&reports));
+    failures
+}
+
+fn partitions_by_id(shell: &Shell, topic_ids: impl Iterator<Item = Uuid>) -> Vec<TaskReport> {
+    let image = shell.image();
+    topic_ids.filter_map(|id| image.topic_by_id(id)).flat_map(|topic| partitions_of(topic)).collect()
+}
+
+/// Returns the topics with a partition whose backup is incomplete, each with the reason of the first.
+fn failures_of(reports: &Reports) -> BTreeMap<Uuid, String> {
+    let mut failures = BTreeMap::new();
+    for (&(topic_id, partition), report) in reports {
+        let loss = (report.lost_objects > 0).then_some("the bucket lacks some of its old records");
+        if let Some(why) = report.obstacle.as_deref().or(loss) {
+            failures.entry(topic_id).or_insert_with(|| format!("partition {partition}: {why}"));
         }
     }
     failures

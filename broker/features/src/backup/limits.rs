@@ -36,6 +36,8 @@ pub(super) const SOURCE_CHECK_TIME: Duration = Duration::from_secs(5);
 /// How long the last backup may hold up a deletion, and how long if it makes no progress.
 pub(super) const LAST_BACKUP_TIME: Duration = Duration::from_secs(15);
 pub(super) const LAST_BACKUP_PATIENCE: Duration = Duration::from_secs(3);
+/// How long a deletion that has failed waits for the leaders to reopen the topic.
+pub(super) const REOPEN_TIME: Duration = Duration::from_secs(1);
 /// How long a trim waits for its backup.
 pub(super) const TRIM_BACKUP_TIME: Duration = Duration::from_secs(10);
 /// The manifests that a restore reads in search of deleted records: in all, and at least and at most for each partition.

@@ -20,7 +20,10 @@ use super::limits::{TASK_CHECKS, TASK_PARTITIONS, TASK_PATIENCE};
 pub(super) type Reports = BTreeMap<PartitionId, TaskReport>;
 
 /// A task, and how long to wait for it.
+#[derive(Clone, Copy)]
 pub(super) struct Task {
+    /// A leader that has finished the task with this id in its present term does not do it again.
+    pub(super) id: u64,
     pub(super) kind: TaskKind,
     /// How long a partition may make no progress.
     pub(super) patience: Duration,
@@ -31,12 +34,11 @@ pub(super) struct Task {
 
 impl Task {
     pub(super) fn new(kind: TaskKind) -> Self {
-        Self { kind, patience: TASK_PATIENCE, deadline: None, node_id: None }
+        Self { id: random(), kind, patience: TASK_PATIENCE, deadline: None, node_id: None }
     }
 
     /// Returns once each partition is done, or has run out of time. Those that are deleted meanwhile are left out.
     pub(super) async fn run(self, shell: &Shell, partitions: Vec<TaskReport>) -> Reports {
-        let id = random();
         let mut reports = Reports::new();
         let mut stuck_since: BTreeMap<PartitionId, Instant> = BTreeMap::new();
         let mut asked = partitions;
@@ -47,7 +49,7 @@ impl Task {
             reports.retain(|id, _| exists(*id));
 
             let mut is_waiting = false;
-            for report in self.ask_all(shell, id, &asked).await {
+            for report in self.ask_all(shell, &asked).await {
                 if report.obstacle.is_some() {
                     is_waiting |= stuck_since.entry(report.id()).or_insert_with(Instant::now).elapsed() < self.patience;
                 } else {
@@ -73,7 +75,7 @@ impl Task {
         reports
     }
 
-    async fn ask_all(&self, shell: &Shell, id: u64, partitions: &[TaskReport]) -> Vec<TaskReport> {
+    async fn ask_all(&self, shell: &Shell, partitions: &[TaskReport]) -> Vec<TaskReport> {
         let mut reports = Vec::new();
         let mut by_node: BTreeMap<i32, Vec<TaskReport>> = BTreeMap::new();
         for partition in partitions {
@@ -86,7 +88,7 @@ impl Task {
         let mut calls = Vec::new();
         for (&node_id, partitions) in &by_node {
             for chunk in partitions.chunks(TASK_PARTITIONS) {
-                let request = TaskRequest { id, kind: self.kind.into(), partitions: chunk.to_vec() };
+                let request = TaskRequest { id: self.id, kind: self.kind.into(), partitions: chunk.to_vec() };
                 calls.push(async move {
                     match ask(shell, node_id, request).await {
                         Some(response) => response.partitions,

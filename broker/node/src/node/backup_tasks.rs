@@ -24,6 +24,8 @@ pub(crate) struct Task {
     /// A later term begins it again.
     term: LeaderEpoch,
     asked_at: Monotonic,
+    /// Until when it keeps its partition closed to producers.
+    closed_until: Monotonic,
     report: TaskReport,
 }
 
@@ -60,9 +62,30 @@ impl Node {
         }
     }
 
+    /// Has a partition reject records for a task, unless that has ended meanwhile.
+    pub(crate) fn close_for_task(&self, id: PartitionId, task_id: u64, until: Monotonic) {
+        if let Some(task) = self.remote.tasks.lock().get_mut(&(id, task_id)) {
+            task.closed_until = until;
+        }
+        self.update_closing(id);
+    }
+
+    /// Returns until when any task keeps a partition closed. Two clients may be deleting its topic at once.
+    pub(crate) fn closed_until(&self, id: PartitionId) -> Monotonic {
+        let tasks = self.remote.tasks.lock();
+        let ends = tasks.range((id, 0)..=(id, u64::MAX)).map(|(_, task)| task.closed_until);
+        ends.max().unwrap_or_default()
+    }
+
+    fn update_closing(&self, id: PartitionId) {
+        let Some(replica) = self.data(id.0, id.1) else { return };
+        // The tasks are read under the replica's lock, so that the later of two updates has seen both changes.
+        replica.with_lock(|inner| inner.machine.close_until(self.closed_until(id)));
+    }
+
     /// Forgets the tasks that are no longer asked for.
     pub(crate) fn expire_tasks(&self, now: Monotonic) {
-        self.remote.tasks.lock().retain(|_, task| now < task.asked_at.after_ms(TASK_MS));
+        self.remote.tasks.lock().retain(|_, task| now < task.asked_at.after_ms(TASK_MS).max(task.closed_until));
     }
 
     pub(crate) fn answer_task(&self, request: &TaskRequest, now: Monotonic) -> TaskResponse {
@@ -89,6 +112,19 @@ impl Node {
     fn progress_of(&self, request: &TaskRequest, asked: &TaskReport, now: Monotonic) -> Result<TaskReport, String> {
         let id = asked.id();
         let kind = TaskKind::try_from(request.kind).map_err(|_| "has an older release")?;
+        let mut report = TaskReport::new(id);
+        if kind == TaskKind::Reopen {
+            self.remote.tasks.lock().remove(&(id, request.id));
+            self.update_closing(id);
+            report.is_done = true;
+            return Ok(report);
+        }
+        // A partition that is being restored has no records of its own yet, and its backup is the one that it reads.
+        if kind == TaskKind::BackUpLast && self.is_restoring(id) {
+            report.is_done = true;
+            return Ok(report);
+        }
+
         let status = self.bucket_status();
         if let Some(failure) = status.failure {
             return Err(format!("cannot use the bucket: {failure:.500}"));
@@ -102,7 +138,6 @@ impl Node {
             return Err("has no remote.backup.ms".to_owned());
         }
 
-        let mut report = TaskReport::new(id);
         let term = if kind == TaskKind::UploadAgain { LeaderEpoch(-1) } else { self.led_term(id)? };
         if kind == TaskKind::Report {
             report.is_done = true;
@@ -113,8 +148,9 @@ impl Node {
         let mut tasks = self.remote.tasks.lock();
         let known = tasks.remove(&(id, request.id)).filter(|task| task.term == term);
         let is_new = known.is_none();
+        let closed_until = known.as_ref().map_or(Monotonic(0), |task| task.closed_until);
         report = known.map_or(report, |task| task.report);
-        tasks.insert((id, request.id), Task { kind, term, asked_at: now, report: report.clone() });
+        tasks.insert((id, request.id), Task { kind, term, asked_at: now, closed_until, report: report.clone() });
         drop(tasks);
 
         if kind == TaskKind::UploadAgain {
@@ -124,6 +160,11 @@ impl Node {
             self.remote.wake_jobs();
         }
         Ok(report)
+    }
+
+    fn is_restoring(&self, id: PartitionId) -> bool {
+        let serving = self.data(id.0, id.1).and_then(|replica| replica.serving());
+        serving.is_some_and(|serving| serving.view.is_restoring)
     }
 
     fn led_term(&self, id: PartitionId) -> Result<LeaderEpoch, &'static str> {

@@ -26,6 +26,8 @@ pub enum TaskKind {
     UploadAgain = 6,
     /// Verify it, and replace the pieces that have deleted records.
     Renew = 7,
+    /// End the task with the same id, so that the partition takes records again, unless another task has closed it.
+    Reopen = 8,
 }
 
 /// Begins a task, or asks how far it is.

@@ -131,6 +131,11 @@ impl Backups {
         self.hurry();
     }
 
+    /// Goes back to normal rounds, because the partition takes records again.
+    pub(super) fn reopen(&mut self) {
+        self.closing = None;
+    }
+
     /// Whether the bucket has a current manifest that reaches an offset, as far as the partition gets backups at all.
     pub(super) fn has_reached(&self, job: &Job, leader: &LeadingReplica, offset: Offset) -> bool {
         let manifest = leader.manifest();

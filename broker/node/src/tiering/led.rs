@@ -136,6 +136,9 @@ impl LedPartition {
         let clock = job.clock();
         let Ok(view) = leader.view() else { return false };
         let has_segment = !view.is_restoring && upload::ready_offsets(job, leader, &view).is_some();
+        if job.node.closed_until(self.id()) <= clock.now {
+            self.backups.reopen();
+        }
         self.tasks.hurry(&mut self.backups, &view);
         let has_backup = !view.is_restoring && self.backups.look(job, leader, &view);
 

@@ -98,7 +98,7 @@ impl RunningTasks {
             match self.0.get_mut(&task_id) {
                 Some(task) => task.verification.read_next(job, leader, backups, losses).await?,
                 None => {
-                    let task = RunningTask::begin(job, leader, backups, losses, kind).await?;
+                    let task = RunningTask::begin(job, leader, backups, losses, (task_id, kind)).await?;
                     self.0.insert(task_id, task);
                 }
             }
@@ -113,11 +113,11 @@ impl RunningTask {
         leader: &LeadingReplica,
         backups: &mut Backups,
         losses: &mut Losses,
-        kind: TaskKind,
+        (task_id, kind): (u64, TaskKind),
     ) -> Result<Self, JobError> {
         let closed_until = job.clock().now.after_ms(CLOSED_MS);
         if matches!(kind, TaskKind::Close | TaskKind::BackUpLast) {
-            leader.replica.with_lock(|inner| inner.machine.close_until(closed_until));
+            job.node.close_for_task(leader.replica.key().partition_id(), task_id, closed_until);
         }
 
         let reading = match kind {

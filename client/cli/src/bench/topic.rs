@@ -34,7 +34,8 @@ pub(super) async fn delete_after(
         failure = interrupted(&mut interrupt, &mut terminate) => Err(failure),
     };
 
-    let delete = async { connect.client().await?.admin().delete_topic(name).await.map_err(Failure::from) };
+    let delete =
+        async { connect.client().await?.admin().delete_topic_without_backup(name).await.map_err(Failure::from) };
     tokio::select! {
         deleted = delete => deleted.and(measured),
         failure = interrupted(&mut interrupt, &mut terminate) => Err(failure),

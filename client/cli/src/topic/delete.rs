@@ -14,7 +14,7 @@ pub struct DeleteArguments {
     pub(crate) connect: Connect,
     #[command(flatten)]
     pub(crate) topics: TopicNames,
-    /// Skip the last backup, which a cluster with backups makes first.
+    /// Skip the last backup. Without this, a cluster with backups deletes a topic only after it has backed it up.
     #[arg(long)]
     no_backup: bool,
     /// Skip the confirmation prompt.

@@ -25,6 +25,9 @@ pub struct TrimArguments {
     /// Trim only these partitions, as in 0,2,4-6 (default: all).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse)]
     partitions: Option<Partitions>,
+    /// Skip the backup. Without this, a cluster with backups deletes records only after it has backed them up.
+    #[arg(long)]
+    no_backup: bool,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
@@ -49,7 +52,8 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     };
     let resolved = resolve(&client.admin(), name, &partitions, [arguments.offset]).await?;
     // After the offsets are known, so that the backup has all records before them.
-    let time = back_up(&client.admin(), name).await.map_or_else(|| "TIME".to_owned(), |ms| ms.to_string());
+    let saved_at = if arguments.no_backup { None } else { back_up(&client.admin(), name).await? };
+    let time = saved_at.map_or_else(|| "TIME".to_owned(), |ms| ms.to_string());
 
     let mut rows = Vec::new();
     let mut failed = 0;
@@ -79,13 +83,14 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the time of the backup. The trim goes on without one: it may have to free a full disk while the bucket is down.
-async fn back_up(admin: &Admin, name: &str) -> Option<i64> {
-    admin.back_up_topic(name).await.unwrap_or_else(|error| {
+/// Returns the time of the backup, if the cluster makes backups.
+async fn back_up(admin: &Admin, name: &str) -> Result<Option<i64>, Failure> {
+    match admin.back_up_topic(name).await {
+        Ok(saved_at) => Ok(saved_at),
         // The trim needs the same right, and reports that itself.
-        if error.kind() != Kind::Denied {
-            eprintln!("highwater: warning: a restore may lack the newest of these records: {error}");
-        }
-        None
-    })
+        Err(error) if error.kind() == Kind::Denied => Ok(None),
+        Err(error) => Err(Failure::Error(format!(
+            "no record is deleted, because the backup failed ({error}). Try again, or add --no-backup to trim without one"
+        ))),
+    }
 }

@@ -49,8 +49,7 @@ pub(crate) fn begin(
 ) -> Deletion {
     let shell = &context.shell;
     let denied = take_undeletable(context, &mut request);
-    let named = request.topic_names.iter().map(|name| (Some(name.clone()), Uuid::nil()));
-    let all: Vec<_> = named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect();
+    let all = named_topics(&request);
     if !shell.node.setting(DELETE_TOPIC_ENABLE) {
         return Deletion::Rejected(all_rejected(all, ErrorCode::TopicDeletionDisabled, denied));
     }
@@ -79,21 +78,56 @@ pub(crate) fn begin(
     let sees_causes = context.rights(&image).may(Operation::Describe, Resource::Cluster);
     Deletion::BackingUp(Box::pin(async move {
         let failures = back_up_last(&shell, backed_up, within / 2).await;
-        let mut actions = Actions::default();
-        // Later, the topics would take records again.
-        let response = submit(&shell, request, (within / 2).min(CONTROLLER_WAIT), all, denied, &mut actions);
-        actions.run(&shell.notifiers);
-
-        let mut response = response.await;
-        for result in response.responses.iter_mut().filter(|result| result.error_code == 0) {
-            let Some(reason) = failures.get(&result.topic_id) else { continue };
-            tracing::warn!(topic = result.name, reason, "deleted a topic without a complete last backup");
-            let reason = if sees_causes { reason.as_str() } else { "the cluster's events have the cause" };
-            result.error_message =
-                Some(format!("its last backup is incomplete, so a restore may lack records and offsets ({reason})"));
+        let mut results = denied;
+        for (topic_id, reason) in &failures {
+            let Some(name) = image.topic_by_id(*topic_id).map(|topic| &topic.name) else { continue };
+            results.push(keep(&mut request, *topic_id, name, sees_causes.then_some(reason)));
+            // Old versions of the response have no message.
+            let advice = advice(name);
+            tracing::warn!(topic = name, reason, advice, "did not delete a topic, because its last backup failed");
         }
-        response
+        let all = named_topics(&request);
+        if all.is_empty() {
+            return DeleteTopicsResponse { responses: results, ..DeleteTopicsResponse::default() };
+        }
+
+        let mut actions = Actions::default();
+        // Later, the topics would take records again. After an error they stay closed until then, because the
+        // controller may still delete them.
+        let response = submit(&shell, request, (within / 2).min(CONTROLLER_WAIT), all, results, &mut actions);
+        actions.run(&shell.notifiers);
+        response.await
     }))
+}
+
+/// Returns the name or the id of each topic of a request.
+fn named_topics(request: &DeleteTopicsRequest) -> Vec<(Option<String>, Uuid)> {
+    let named = request.topic_names.iter().map(|name| (Some(name.clone()), Uuid::nil()));
+    named.chain(request.topics.iter().map(|topic| (topic.name.clone(), topic.topic_id))).collect()
+}
+
+/// Removes a topic whose last backup has failed from a request, and returns its result.
+fn keep(
+    request: &mut DeleteTopicsRequest,
+    topic_id: Uuid,
+    name: &str,
+    reason: Option<&String>,
+) -> DeletableTopicResult {
+    request.topic_names.retain(|other| other != name);
+    request.topics.retain(|topic| topic.name.as_deref().map_or(topic.topic_id != topic_id, |other| other != name));
+
+    let reason = reason.map_or("the cluster's events have the cause", String::as_str);
+    let message = format!("topic {name} is not deleted, because its last backup failed ({reason}). {}", advice(name));
+    DeletableTopicResult {
+        name: Some(name.to_owned()),
+        topic_id,
+        error_code: ErrorCode::KafkaStorageError.number(),
+        error_message: Some(message),
+    }
+}
+
+fn advice(name: &str) -> String {
+    format!("Try again, or delete it without a last backup: `highwater topic delete {name} --no-backup --yes`")
 }
 
 fn submit(

@@ -226,13 +226,25 @@ pub(super) async fn delete(caller: Caller, Json(Deletion { topic }): Json<Deleti
     DONE
 }
 
-/// Deletes all records, and keeps the topic with its offsets.
+/// Deletes all records, and keeps the topic with its offsets. A cluster with backups backs the records up first.
 pub(super) async fn empty(caller: Caller, Json(Deletion { topic }): Json<Deletion>) -> Changed {
     let admin = caller.client().await?.admin();
     let partitions = admin.describe_topic(&topic).await?.partitions;
     let ends: Vec<_> = partitions.iter().map(|partition| (partition.index, HIGH_WATERMARK)).collect();
+    admin.back_up_topic(&topic).await.map_err(|error| not_emptied(&topic, error))?;
     admin.delete_records(&topic, &ends).await?;
     DONE
+}
+
+fn not_emptied(topic: &str, error: highwater_client::Error) -> HttpError {
+    if error.code() != Some(ErrorCode::KafkaStorageError) {
+        return error.into();
+    }
+    let message = format!(
+        "no record is deleted, because the backup failed ({error}). Try again, or empty the topic without a backup: \
+         `highwater topic trim {topic} --offset end --no-backup --yes`"
+    );
+    HttpError::new(ErrorCode::KafkaStorageError, message)
 }
 
 #[derive(Deserialize)]
