@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use highwater_tests::command::DEADLINE;
 use highwater_tests::node::TestNode;
@@ -61,6 +62,32 @@ fn deleted_records_leave_by_themselves_also_after_a_restart() {
     wait::until("the mark leaves the bucket", DEADLINE, || !has_mark(bucket.path()));
     wait::until("the mark leaves the segments", DEADLINE, || !has_mark(broker.dir.path()));
     broker.restart();
+    check_restores(&broker);
+}
+
+/// Each wait lived only in memory, and started over at a restart. With daily restarts, nothing was ever erased.
+#[test]
+fn deleted_data_leaves_although_the_node_never_runs_for_half_the_delay() {
+    const DELAY: Duration = Duration::from_secs(4);
+    let bucket = Bucket::new();
+    let mut broker = bucket.cluster(&[QUICK_CLEANER]);
+    back_up_and_delete(&broker, &bucket);
+    // The simulator checks the pause before a renewal, which would make this test slower by half.
+    for topic in ["people", "orders"] {
+        run(&broker, &format!("backup delete {topic} --yes"), "");
+    }
+    run(&broker, "produce gone --create", &format!("{MARK}\n"));
+    run(&broker, "topic delete gone --yes", "");
+    let first_states = bucket.files(&format!("{}/backup", id_of(&broker)));
+    let first_state = first_states.iter().filter(|file| file.to_string_lossy().contains("/state-")).min();
+    let first_state = first_state.expect("there is a state");
+    run(&broker, &format!("cluster config --set remote.delete.delay.ms={}", DELAY.as_millis()), "");
+
+    wait::until("all is erased", 3 * DEADLINE, || {
+        broker.restart();
+        std::thread::sleep(DELAY * 2 / 5);
+        !has_mark(bucket.path()) && !has_mark(broker.dir.path()) && !first_state.exists()
+    });
     check_restores(&broker);
 }
 

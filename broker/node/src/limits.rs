@@ -329,7 +329,8 @@ pub const LOSS_CHECK_MS: u64 = 30_000;
 pub const TASK_MS: u64 = 30_000;
 /// Most ranges of lost offsets that it reports for a partition.
 pub const LOST_RANGES: usize = 20;
-/// How long a partition rejects records before its deletion. If that fails, it takes them again afterwards.
+/// How long a partition rejects records before its deletion. The node that was asked reopens it sooner if the
+/// last backup fails.
 pub const CLOSED_MS: u64 = 30_000;
 /// A restore leaves a twentieth of each disk free above its floor, but at least and at most this.
 pub const RESTORE_MARGIN_BYTES: (u64, u64) = (32 << 20, 1 << 30);
@@ -370,6 +371,13 @@ pub const MANIFEST_PAUSE_MS: u64 = 10_000;
 pub const SWEEP_MS: u64 = 6 * 3_600_000;
 /// The same for two tokens of `owner`. A copy of the disks that is younger than this can replace the newer backup.
 pub const OWNER_ROTATION_MS: u64 = 60_000;
+/// The shortest and the longest step of the cluster's uptime. Between them, it is a sixteenth of
+/// `remote.delete.delay.ms`.
+pub const UPTIME_STEP_MS: (u64, u64) = (500, 60_000);
+/// How much longer than planned such a step may count. The jobs of the bucket run at least once a second.
+pub const UPTIME_SLACK_MS: u64 = 1000;
+/// How long a sweep waits for the controller to confirm the uptime.
+pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
 /// The longest pause between two reads of `owner` while the bucket fails, or is not the cluster's.
 pub const OWNER_DOUBT_MS: u64 = 10_000;
 /// Tiered segments are deleted early while the free space is below twice the floor, and a tenth of the disk up to this.

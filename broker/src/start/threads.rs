@@ -80,6 +80,8 @@ const START_POINT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How often the journal overwrites its old entries, which may have been deleted from their logs.
 const JOURNAL_ERASURE: Duration = Duration::from_secs(600);
+/// How long after a start it first does that. With the whole interval, a node that restarts often never would.
+const FIRST_JOURNAL_ERASURE: Duration = Duration::from_secs(60);
 
 /// The memory is measured again before clients at 32 Gbit/s could fill what is free, within these bounds.
 const FASTEST_BYTES_PER_MS: usize = 4_000_000;
@@ -424,7 +426,7 @@ impl NodeThreads {
         let mut looked_for_idle = Instant::now();
         let mut trusted = Instant::now();
         let mut saved_start_point = Instant::now();
-        let mut erased = Instant::now();
+        let mut next_erasure = Instant::now() + FIRST_JOURNAL_ERASURE;
         while !self.is_stopping() {
             self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
             if let Err(error) = self.node.maintain(&mut actions) {
@@ -441,8 +443,8 @@ impl NodeThreads {
                 saved_start_point = Instant::now();
                 self.node.save_start_point();
             }
-            if erased.elapsed() >= JOURNAL_ERASURE {
-                erased = Instant::now();
+            if next_erasure <= Instant::now() {
+                next_erasure = Instant::now() + JOURNAL_ERASURE;
                 self.node.store().erase_journal_soon();
             }
             if trusted.elapsed() >= TRUST_ROUND {

@@ -43,18 +43,20 @@ impl LogHandle {
     }
 }
 
-/// Returns the timestamp of a segment's first batch. If that is missing or in the future, the time of the first call counts.
+/// Returns the timestamp of a segment's first batch. If that is missing or in the future, the time of the file's last
+/// write before the first call counts, which a restart does not change.
 fn waiting_since(segment: &Segment, now: Timestamp) -> Result<Timestamp, StorageError> {
     if let Some(since) = segment.waiting_since.get() {
         return Ok(*since);
     }
 
-    let mut since = now;
+    let modified = segment.file()?.modified().ok().flatten();
+    let mut since = modified.map_or(now, |modified| modified.min(now));
     let end = segment.content.read().end;
     segment.walk(segment.start(), end, u64::MAX, &mut |found, _| {
         let Frame::Batch(header, _) = found.frame else { return Ok(true) };
-        if header.claimed_timestamp() >= 0 {
-            since = now.min(Timestamp(header.claimed_timestamp()));
+        if (0..=now.0).contains(&header.claimed_timestamp()) {
+            since = Timestamp(header.claimed_timestamp());
         }
         Ok(false)
     })?;

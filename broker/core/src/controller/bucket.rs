@@ -13,6 +13,7 @@ use super::Reply;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::tiering::check_level;
+use super::uptime::{Uptime, UptimeStep};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -32,6 +33,8 @@ pub struct BucketState {
     pub deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     /// Under which number backups are written.
     pub history: History,
+    /// The clock by which objects wait for their deletion.
+    pub uptime: Uptime,
     beginnings: RedBlackTreeMapSync<Uuid, Arc<Vec<Beginning>>>,
 }
 
@@ -90,6 +93,9 @@ pub struct DeletedTopic {
     /// How often the delay was started again.
     #[prost(uint32, tag = "7")]
     pub revision: u32,
+    /// The [`Uptime::stamp`] at which the delay last started. It is 0 if that was before the uptime was counted.
+    #[prost(uint64, tag = "8")]
+    pub waits_since: u64,
 }
 
 /// The state in which all replicas of a restored partition begin. The default is that of a new partition.
@@ -152,6 +158,9 @@ pub enum BucketEdit {
     /// Treat the topic with this id as deleted, if only a left history has it.
     #[prost(bytes, tag = "8")]
     Abandon(Vec<u8>),
+    /// Add a step to the uptime. This needs `highwater.version` 17.
+    #[prost(message, tag = "9")]
+    CountUptime(UptimeStep),
 }
 
 /// The token that `owner` holds, and the next one.
@@ -168,7 +177,7 @@ pub struct Rotation {
 /// A request, as it is forwarded.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ForwardedBucketEdit {
-    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
     pub(super) edit: Option<BucketEdit>,
 }
 
@@ -187,11 +196,13 @@ pub(super) enum BucketChange {
     Beginnings(Beginnings),
     #[prost(message, tag = "6")]
     History(History),
+    #[prost(message, tag = "7")]
+    Uptime(Uptime),
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct StoredBucketChange {
-    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5, 6")]
+    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5, 6, 7")]
     pub(super) change: Option<BucketChange>,
 }
 
@@ -252,6 +263,7 @@ impl BucketState {
                 self.beginnings.insert_mut(uuid_of(&topic_id), Arc::new(partitions));
             }
             Some(BucketChange::History(history)) => self.history = history,
+            Some(BucketChange::Uptime(uptime)) => self.uptime = uptime,
             None => {}
         }
     }
@@ -271,6 +283,9 @@ impl BucketState {
         }
         if self.history != History::default() {
             changes.push(BucketChange::History(self.history));
+        }
+        if self.uptime != Uptime::default() {
+            changes.push(BucketChange::Uptime(self.uptime));
         }
         for topic in self.deleted.values() {
             changes.push(BucketChange::Deleted(DeletedTopic::clone(topic)));
@@ -310,6 +325,7 @@ pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> 
         settings: image.settings(ResourceType::Topic, &topic.name).clone(),
         deleted_at: now.0,
         revision: 0,
+        waits_since: image.bucket.uptime.stamp(),
     };
     Some(BucketChange::Deleted(deleted).into())
 }
@@ -327,6 +343,7 @@ fn outdated() -> Rejection {
 
 fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection> {
     let owner = image.bucket.owner.as_ref();
+    let waits_since = image.bucket.uptime.stamp();
     Ok(match edit {
         BucketEdit::Claim(claim) if image.may_claim(&claim.url) => {
             BucketChange::Owner(Owner { is_new: true, takes_over: false, ..claim })
@@ -349,7 +366,7 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
                 return Err(Rejection::new(ErrorCode::UnknownTopicId, message.to_owned()));
             };
             let revision = topic.revision.wrapping_add(1);
-            BucketChange::Deleted(DeletedTopic { revision, ..DeletedTopic::clone(topic) })
+            BucketChange::Deleted(DeletedTopic { revision, waits_since, ..DeletedTopic::clone(topic) })
         }
         BucketEdit::Emptied(id) => BucketChange::Emptied(id),
         BucketEdit::Advance(requested) => {
@@ -366,7 +383,15 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
                 format!("the cluster has the topic {}", uuid_of(&id)),
             ));
         }
-        BucketEdit::Abandon(id) => BucketChange::Deleted(DeletedTopic { id, ..DeletedTopic::default() }),
+        BucketEdit::Abandon(id) => BucketChange::Deleted(DeletedTopic { id, waits_since, ..DeletedTopic::default() }),
+        BucketEdit::CountUptime(step) => {
+            image.check_uptime()?;
+            let Some(uptime) = image.bucket.uptime.after(step) else {
+                let message = "the cluster's uptime has changed meanwhile".to_owned();
+                return Err(Rejection::new(ErrorCode::InvalidUpdateVersion, message));
+            };
+            BucketChange::Uptime(uptime)
+        }
     })
 }
 

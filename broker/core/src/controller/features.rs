@@ -61,6 +61,9 @@ const PROVIDER_TOKENS_LEVEL: i16 = 16;
 /// The level from which on queues keep their failed records, and the groups that our tools create have defaults of their own. Older
 /// releases would leave the former out of their snapshots, and ignore the latter.
 const SAFE_QUEUES_LEVEL: i16 = 17;
+/// The level from which on the controller counts the cluster's uptime, and waits for deletions are stored. Older
+/// releases would leave the uptime out of their snapshots.
+const UPTIME_LEVEL: i16 = 17;
 /// The newest level of this release.
 const HIGHEST_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
@@ -172,6 +175,16 @@ impl Image {
     /// Rejects a request unless all brokers keep earlier backups.
     pub fn check_histories(&self) -> Result<(), Rejection> {
         self.check_formats(HISTORIES_LEVEL)
+    }
+
+    /// Whether all brokers keep the cluster's uptime.
+    pub fn has_uptime(&self) -> bool {
+        self.has_formats(UPTIME_LEVEL)
+    }
+
+    /// Rejects a request unless [`Self::has_uptime`].
+    pub(super) fn check_uptime(&self) -> Result<(), Rejection> {
+        self.check_formats(UPTIME_LEVEL)
     }
 
     fn check_formats(&self, level: i16) -> Result<(), Rejection> {

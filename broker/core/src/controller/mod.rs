@@ -40,6 +40,7 @@ mod topic_summary;
 pub mod topics;
 mod tracked_map;
 mod unregistration;
+pub mod uptime;
 
 use std::sync::Arc;
 

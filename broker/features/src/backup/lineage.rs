@@ -1,20 +1,17 @@
 //! How one leader's backups of state and groups follow those of other writers. Partitions do the same for their manifests.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::bucket::{BucketEdit, History};
 use highwater_core::controller::restore::Step;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker};
+use highwater_node::tiering::{BackupName, Contents, Folder, Garbage, Holder, Marker, SavedGarbage};
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::random;
 use highwater_services::shell::Shell;
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::objects::{Index, StateObject, read, state_key};
@@ -29,13 +26,13 @@ pub(super) struct Lineage {
     has_written: bool,
     /// The last state that it has left. Leaving it again after a failed write would skip ids each time.
     left: Option<BackupName>,
-    /// Since when each replaced backup is known to be that, by its key.
-    replaced: BTreeMap<String, Instant>,
+    /// Since when each replaced backup has waited. `None` until the waits of earlier leaders are read.
+    replaced: Option<Garbage>,
 }
 
 impl Lineage {
     pub(super) fn new(term: LeaderEpoch) -> Self {
-        Self { term, writer: random(), sequence: 0, has_written: false, left: None, replaced: BTreeMap::new() }
+        Self { term, writer: random(), sequence: 0, has_written: false, left: None, replaced: None }
     }
 
     /// Returns the name of the next backup.
@@ -111,18 +108,44 @@ impl Lineage {
         self.has_written = true;
     }
 
-    /// Deletes the backups that were replaced a whole delay ago. The last ones of each history stay.
-    pub(super) async fn sweep(&mut self, shell: &Shell, bucket: &dyn Bucket, index: &Index) -> Result<(), Rejection> {
-        let delay = Duration::from_millis(shell.node.remote_config().delete_delay_ms);
-        let before = std::mem::take(&mut self.replaced);
-        let mut due = Vec::new();
-        for key in index.replaced_keys() {
-            let since = before.get(&key).copied().unwrap_or_else(Instant::now);
-            if since.elapsed() >= delay {
-                due.push(key.clone());
+    /// Returns the keys of the backups that were replaced a whole delay ago. The last ones of each history stay.
+    pub(super) async fn find_due(
+        &mut self,
+        shell: &Shell,
+        bucket: &dyn Bucket,
+        index: &Index,
+    ) -> Result<Vec<String>, Rejection> {
+        let mut replaced = match self.replaced.take() {
+            Some(replaced) => replaced,
+            None => {
+                let saved = index.heartbeat(bucket).await.map_err(bucket_failed)?.replaced.unwrap_or_default();
+                Garbage::resume(&saved, &shell.image().bucket, shell.clock().now)
             }
-            self.replaced.insert(key, since);
+        };
+        let delay_ms = shell.node.remote_config().delete_delay_ms;
+        let due = replaced.update(index.replaced_keys(), shell.clock().now, shell.image().bucket.uptime, delay_ms);
+
+        // A leader that was paused has an old uptime (tiering rule 19).
+        if shell.image().has_uptime() && replaced.lacks_stamps() && self.confirm_leadership(shell).await.is_ok() {
+            replaced.stamp(shell.image().bucket.uptime);
         }
+        self.replaced = Some(replaced);
+        Ok(due)
+    }
+
+    /// Returns the waits of the replaced backups, for the next leader.
+    pub(super) fn saved_waits(&self, shell: &Shell) -> Option<SavedGarbage> {
+        self.replaced.as_ref()?.to_saved(&shell.image().bucket)
+    }
+
+    /// Deletes the backups that are due.
+    pub(super) async fn sweep(
+        &self,
+        shell: &Shell,
+        bucket: &dyn Bucket,
+        index: &Index,
+        mut due: Vec<String>,
+    ) -> Result<(), Rejection> {
         if !shell.image().has_histories() {
             // A restore would prefer them to this leader's.
             due.extend(index.keys_after(self.term.0));

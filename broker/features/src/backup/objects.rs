@@ -13,7 +13,7 @@ use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::restore::Step;
 use highwater_core::group::SavedGroup;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{BackupName, RestorePoint, cluster_key, seal, unseal};
+use highwater_node::tiering::{BackupName, RestorePoint, SavedGarbage, cluster_key, seal, unseal};
 use prost::Message;
 use uuid::Uuid;
 
@@ -48,6 +48,9 @@ pub(super) struct Heartbeat {
     pub(super) state: String,
     #[prost(message, repeated, tag = "3")]
     pub(super) reaches: Vec<SavedReach>,
+    /// Since when the replaced backups of state and groups have waited for their deletion.
+    #[prost(message, optional, tag = "4")]
+    pub(super) replaced: Option<SavedGarbage>,
 }
 
 /// The groups of a cluster.
@@ -140,7 +143,7 @@ impl Index {
         Ok(reaches)
     }
 
-    async fn heartbeat(&self, bucket: &dyn Bucket) -> Result<Heartbeat, BucketError> {
+    pub(super) async fn heartbeat(&self, bucket: &dyn Bucket) -> Result<Heartbeat, BucketError> {
         match read(bucket, heartbeat_key(self.cluster_id)).await {
             Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => Ok(Heartbeat::default()),
             heartbeat => heartbeat,

@@ -259,13 +259,18 @@ impl BackupWriter {
         let image = if newer_image.restore == image.restore { newer_image } else { image };
         let key = heartbeat_key(image.cluster_id);
         let name = self.write_state(shell, bucket, image, interval).await?;
+        let due = self.lineage.find_due(shell, bucket, &index).await?;
         if !name.is_reused() {
-            let heartbeat =
-                Heartbeat { saved_at: started_at.0, state: name.to_string(), reaches: self.reaches.to_saved() };
+            let heartbeat = Heartbeat {
+                saved_at: started_at.0,
+                state: name.to_string(),
+                reaches: self.reaches.to_saved(),
+                replaced: self.lineage.saved_waits(shell),
+            };
             objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
         }
 
-        self.lineage.sweep(shell, bucket, &index).await?;
+        self.lineage.sweep(shell, bucket, &index, due).await?;
         if silent > 0 {
             return Err(invalid(format!(
                 "{silent} partitions of {OFFSETS_TOPIC} do not answer, so their groups keep older offsets"

@@ -1,9 +1,10 @@
 //! Erases trimmed records whose segment also has later ones, and so may never be deleted.
 //!
 //! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by then. Only a
-//! prefix near its limit of the disk does not wait.
+//! prefix near its limit of the disk does not wait. Nor does a segment that was already cut when this process first saw
+//! its log: it may have waited under an earlier process, and an early rewrite costs only work.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_protocol::ids::{Monotonic, Offset};
@@ -18,8 +19,14 @@ use crate::limits::{CUT_SEGMENT_PART, ROLL_FREE_BYTES, SEGMENT_OVERHEAD_BYTES};
 use crate::replica::partition::Partition;
 use crate::replica::release::KeptFor;
 
-/// Since when each has waited, by its log and base offset.
-pub(super) type CutSegments = BTreeMap<(LogId, Offset), Monotonic>;
+/// The cut segments of a node.
+#[derive(Default)]
+pub(super) struct CutSegments {
+    /// Since when each has waited, by its log and base offset. `None` if it was cut before its log was first seen.
+    waiting: BTreeMap<(LogId, Offset), Option<Monotonic>>,
+    /// The logs of the last look.
+    seen_logs: BTreeSet<LogId>,
+}
 
 struct CutSegment {
     partition: Arc<dyn Partition>,
@@ -48,14 +55,16 @@ impl Node {
                 Err(error @ StorageError::Corrupt { .. }) => partition.read_failed(error, outbox),
                 Err(error) => tracing::warn!(replica = %partition.key(), %error, "failed to erase trimmed records"),
             }
-            self.cut_segments.lock().insert(key, clock.now);
+            self.cut_segments.lock().waiting.insert(key, Some(clock.now));
         }
     }
 
     fn due_cut_segments(&self, now: Monotonic) -> Vec<CutSegment> {
         let mut segments = Vec::new();
+        let mut logs = BTreeSet::new();
         for replica in self.hosting.all_data() {
             let Some(log_start) = replica.committed().map(|view| view.log_start) else { continue };
+            logs.insert(replica.log_id());
             // A tiered file has to give the bytes of its object again (tiering rule 16).
             if log_start <= replica.reader().first_offset() || replica.config().tiering.is_enabled {
                 continue;
@@ -77,13 +86,18 @@ impl Node {
         }
 
         let pause_ms = self.remote_config().erasure_pause_ms();
-        let mut waiting = self.cut_segments.lock();
-        let before = std::mem::take(&mut *waiting);
+        let mut cut_segments = self.cut_segments.lock();
+        let before = std::mem::take(&mut *cut_segments);
+        cut_segments.seen_logs = logs;
         segments.retain(|segment| {
-            let key = (segment.partition.log_id(), segment.base_offset);
-            let since = before.get(&key).copied().unwrap_or(now);
-            waiting.insert(key, since);
-            segment.is_urgent || since.after_ms(pause_ms) <= now
+            let log_id = segment.partition.log_id();
+            let key = (log_id, segment.base_offset);
+            let since = match before.waiting.get(&key) {
+                Some(since) => *since,
+                None => before.seen_logs.contains(&log_id).then_some(now),
+            };
+            cut_segments.waiting.insert(key, since);
+            segment.is_urgent || since.is_none_or(|since| since.after_ms(pause_ms) <= now)
         });
         segments
     }

@@ -170,6 +170,7 @@ impl Backups {
         // A damaged manifest stops the sweep, but not the backups.
         let continued = self.lineage.settle(job, leader, &listing).await?.continued;
         if self.loaded.is_none() {
+            self.renewals.paused_at_uptime = continued.as_ref().and_then(|saved| saved.renewal_paused_at);
             self.backup = continued.map(|saved| saved.backup).unwrap_or_default();
             if self.lineage.needs_plan
                 && let Some(plan) = listing.plan.as_ref().filter(|plan| !plan.is_unfinished())
@@ -344,6 +345,7 @@ impl Backups {
             settled: self.lineage.settled_keys(job),
             previous: self.reach(),
             cut,
+            renewal_paused_at: self.renewals.pause_to_save(job),
         };
         self.is_unused = false;
         let name = self.lineage.next_name(job, leader);

@@ -1,4 +1,4 @@
-//! Empties the folders of deleted topics after the delay, on the controller's leader (tiering rule 7).
+//! Empties the folders of deleted topics after the delay, on the controller's leader (tiering rules 7 and 19).
 
 use std::collections::BTreeMap;
 
@@ -10,15 +10,16 @@ use super::contents::Leftovers;
 use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::owner::owned_clusters;
+use super::sweep::sweep_pause_ms;
+use super::uptime::step_ms;
 use crate::base::bucket::BucketError;
-use crate::limits::SWEEP_MS;
 
 /// The state of that job.
 #[derive(Default)]
 pub(super) struct TopicDeletions {
     /// The deleted topics, by id.
     pending: BTreeMap<Uuid, Deletion>,
-    ran_at: Monotonic,
+    ran_at: Option<Monotonic>,
     failures: u32,
 }
 
@@ -27,15 +28,16 @@ pub(super) struct TopicDeletions {
 struct Deletion {
     revision: u32,
     since: Monotonic,
+    /// When to look at its folder again, if something there had to stay.
+    retry_at: Monotonic,
 }
 
 impl TopicDeletions {
     pub(super) fn is_due(&self, job: &Job) -> bool {
-        let mut pause_ms = SWEEP_MS.min(job.config().delete_delay_ms / 4);
-        if self.failures > 0 {
-            pause_ms = pause_ms.min(back_off_ms(self.failures));
-        }
-        self.ran_at.after_ms(pause_ms) <= job.clock().now && job.node.controller().serving().is_some()
+        let pause_ms = if self.failures > 0 { back_off_ms(self.failures) } else { step_ms(job) };
+        let pause_ms = pause_ms.min(sweep_pause_ms(job));
+        self.ran_at.is_none_or(|at| at.after_ms(pause_ms) <= job.clock().now)
+            && job.node.controller().serving().is_some()
     }
 
     pub(super) async fn run(mut self, job: &Job) -> Self {
@@ -44,7 +46,7 @@ impl TopicDeletions {
             job.log_failure(&"deleted topics", error);
         }
         self.failures = if done.is_ok() { 0 } else { self.failures + 1 };
-        self.ran_at = job.clock().now;
+        self.ran_at = Some(job.clock().now);
         self
     }
 
@@ -55,7 +57,7 @@ impl TopicDeletions {
         for (id, topic) in &image.bucket.deleted {
             let deletion = match before.get(id) {
                 Some(known) if known.revision == topic.revision => *known,
-                _ => Deletion { revision: topic.revision, since: now },
+                _ => Deletion { revision: topic.revision, since: now, retry_at: now },
             };
             self.pending.insert(*id, deletion);
         }
@@ -65,16 +67,20 @@ impl TopicDeletions {
             let unknown = listed.filter(|key| topic_of(key).is_some_and(|id| image.topic_by_id(id).is_none()));
             job.bucket.delete(unknown.collect()).await?;
         }
-        drop(image);
 
-        // A damaged manifest of one topic must not keep the folders of all others.
+        let delay_ms = job.config().delete_delay_ms;
         let mut result = Ok(());
-        for (id, Deletion { revision, since }) in &self.pending {
-            if since.after_ms(job.config().delete_delay_ms) <= now {
-                match empty(job, *id, *revision).await {
-                    damaged @ Err(JobError::Bucket(BucketError::Damaged(_))) => result = damaged,
-                    emptied => emptied?,
-                }
+        for (id, deletion) in &mut self.pending {
+            let is_over_by_uptime = image.bucket.uptime.has_passed(image.bucket.deleted[id].waits_since, delay_ms);
+            let is_over = is_over_by_uptime || deletion.since.after_ms(delay_ms) <= now;
+            if !is_over || now < deletion.retry_at {
+                continue;
+            }
+            match empty(job, *id, deletion.revision).await {
+                Ok(()) => deletion.retry_at = now.after_ms(sweep_pause_ms(job)),
+                // A damaged manifest of one topic must not keep the folders of all others.
+                damaged @ Err(JobError::Bucket(BucketError::Damaged(_))) => result = damaged,
+                failed => failed?,
             }
         }
         result

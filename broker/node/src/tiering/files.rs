@@ -54,6 +54,9 @@ pub struct SavedManifest {
     /// Until when the writer's previous manifest had everything. An idle partition writes no manifest that would say so.
     #[prost(message, optional, tag = "9")]
     pub previous: Option<Reach>,
+    /// The cluster's uptime when the pause before the next renewal began.
+    #[prost(uint64, optional, tag = "10")]
+    pub renewal_paused_at: Option<u64>,
 }
 
 /// The pieces of a backup: objects without a row in the partition's machine.
@@ -103,6 +106,11 @@ impl Folder {
     /// Returns the key of a manifest.
     pub fn manifest_key(&self, name: BackupName) -> String {
         format!("{}/{MANIFEST}{name}", self.key())
+    }
+
+    /// Returns the key of the object that says since when the folder's garbage has waited.
+    pub(super) fn garbage_key(&self) -> String {
+        format!("{}/garbage", self.key())
     }
 
     /// Returns the key of the plan from which the partition was restored.

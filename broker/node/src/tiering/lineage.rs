@@ -24,7 +24,7 @@ use crate::base::bucket::BucketError;
 /// What a leader knows about the manifests of its partition.
 #[derive(Default)]
 pub(super) struct Lineage {
-    /// [`BackupName::writer`], once it has written.
+    /// [`BackupName::writer`], once it is drawn.
     writer: Option<u64>,
     /// The highest history and sequence number in the folder. The image may be behind.
     history: u32,
@@ -153,8 +153,13 @@ impl Lineage {
             term: leader.term.0,
             sequence: self.sequence,
             time_ms: job.clock().wall.0.max(0),
-            writer: *self.writer.get_or_insert_with(|| job.random()),
+            writer: self.writer(job),
         }
+    }
+
+    /// Returns the [`BackupName::writer`] of all manifests of this leader.
+    pub(super) fn writer(&mut self, job: &Job) -> u64 {
+        *self.writer.get_or_insert_with(|| job.random())
     }
 
     /// Returns [`SavedManifest::settled`].

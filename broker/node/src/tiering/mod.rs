@@ -12,6 +12,7 @@ mod continuation;
 mod cut_transactions;
 mod deleted_topics;
 mod files;
+mod garbage;
 mod holds;
 mod job;
 mod led;
@@ -27,6 +28,7 @@ mod restore;
 mod sweep;
 mod tasks;
 mod upload;
+mod uptime;
 mod verification;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -40,6 +42,7 @@ use highwater_protocol::ids::{Monotonic, PartitionId};
 pub use self::contents::{Contents, Leftovers};
 use self::deleted_topics::TopicDeletions;
 pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
+pub use self::garbage::{Garbage, SavedGarbage};
 pub use self::holds::{Holder, Marker};
 use self::job::{Job, Shared};
 use self::led::LedPartition;
@@ -48,6 +51,7 @@ pub use self::names::{BackupName, RestorePoint};
 use self::owner::OwnerChecks;
 pub use self::owner::{OwnerFile, read_owner};
 pub use self::plan::RestorePlan;
+use self::uptime::UptimeCounter;
 use crate::base::bucket::Bucket;
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
@@ -68,6 +72,7 @@ struct Jobs {
     running: Vec<Pin<Box<dyn Future<Output = Finished>>>>,
     /// Each state is `None` while its job has it.
     owner: Option<OwnerChecks>,
+    uptime: Option<UptimeCounter>,
     deleted: Option<TopicDeletions>,
     led: BTreeMap<PartitionId, Option<LedPartition>>,
     /// The partitions that have work, in turn.
@@ -81,6 +86,7 @@ struct Jobs {
 /// The state that a job gives back.
 enum Finished {
     Owner(OwnerChecks),
+    Uptime(UptimeCounter),
     Deleted(TopicDeletions),
     Partition(Box<LedPartition>),
     Files { id: PartitionId, has_succeeded: bool },
@@ -138,6 +144,7 @@ impl Jobs {
             job: Job { node: Arc::clone(node), bucket: Arc::clone(bucket), shared },
             running: Vec::new(),
             owner: Some(OwnerChecks::default()),
+            uptime: Some(UptimeCounter::default()),
             deleted: Some(TopicDeletions::default()),
             led: BTreeMap::new(),
             due: VecDeque::new(),
@@ -193,6 +200,10 @@ impl Jobs {
             let job = job.clone();
             self.running.push(Box::pin(async move { Finished::Owner(checks.run(&job).await) }));
         }
+        if let Some(counter) = self.uptime.take_if(|counter| counter.look(job)) {
+            let job = job.clone();
+            self.running.push(Box::pin(async move { Finished::Uptime(counter.run(&job).await) }));
+        }
         // While the bucket fails, one request at a time finds out when it is back.
         let status = job.node.bucket_status();
         if status.ownership != Ownership::Ours || status.failure.is_some() {
@@ -236,6 +247,7 @@ impl Jobs {
         for state in finished {
             match state {
                 Finished::Owner(checks) => self.owner = Some(checks),
+                Finished::Uptime(counter) => self.uptime = Some(counter),
                 Finished::Deleted(deleted) => self.deleted = Some(deleted),
                 Finished::Files { id, has_succeeded } => {
                     self.files_running.remove(&id);

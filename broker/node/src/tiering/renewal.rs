@@ -1,7 +1,7 @@
 //! Replaces the pieces of a backup that have records which compaction or a trim has deleted since (tiering rule 18).
 //!
 //! A *renewal* compares pieces with the disk, one in each job, and uploads those that differ. So it needs nothing that an earlier
-//! leader knew.
+//! leader knew. Only the start of the pause between two renewals is handed on, in the manifest (tiering rule 19).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,6 +18,8 @@ use super::upload::{gives_object, upload};
 pub(super) struct Renewals {
     /// When the last one began, or the term.
     paused_at: Option<Monotonic>,
+    /// The cluster's uptime when the last finished one began, under any leader. An old image only shortens a pause.
+    pub(super) paused_at_uptime: Option<u64>,
     /// The log at the start of the last finished one.
     compared: Option<Deletions>,
     running: Option<Renewal>,
@@ -36,6 +38,8 @@ struct Deletions {
 struct Renewal {
     deletions: Deletions,
     request: u64,
+    /// The cluster's uptime when it began.
+    began_at: Option<u64>,
     /// The names of the pieces that are left to compare.
     unread: VecDeque<u64>,
     /// By the name of the old piece. `None` if no record of it is left.
@@ -62,6 +66,11 @@ impl Renewals {
         self.running.iter().flat_map(|renewal| renewal.replacements.values().flatten())
     }
 
+    /// Returns [`Self::paused_at_uptime`] for a manifest. The first manifest of a partition starts the pause.
+    pub(super) fn pause_to_save(&self, job: &Job) -> Option<u64> {
+        self.paused_at_uptime.or_else(|| uptime_ms(job))
+    }
+
     /// Gives up the running one.
     pub(super) fn cancel(&mut self) {
         self.running = None;
@@ -72,11 +81,18 @@ impl Renewals {
             return true;
         }
         let now = job.clock().now;
-        let has_paused = self.paused_at.get_or_insert(now).after_ms(job.config().erasure_pause_ms()) <= now;
-        has_paused && self.plan(leader, pieces).is_ok_and(|renewal| !renewal.unread.is_empty())
+        let pause_ms = job.config().erasure_pause_ms();
+        let mut has_paused = self.paused_at.get_or_insert(now).after_ms(pause_ms) <= now;
+        if let Some(uptime_ms) = uptime_ms(job) {
+            // A recovery can set the uptime back.
+            let since_ms = self.paused_at_uptime.map_or(uptime_ms, |since_ms| since_ms.min(uptime_ms));
+            self.paused_at_uptime = Some(since_ms);
+            has_paused |= uptime_ms - since_ms >= pause_ms;
+        }
+        has_paused && self.plan(job, leader, pieces).is_ok_and(|renewal| !renewal.unread.is_empty())
     }
 
-    /// Compares the next piece, or ends the renewal. Returns whether that has changed the pieces.
+    /// Compares the next piece, or ends the renewal. Returns whether that calls for a new manifest.
     pub(super) async fn step(
         &mut self,
         job: &Job,
@@ -84,7 +100,7 @@ impl Renewals {
         pieces: &mut Vec<Row>,
     ) -> Result<bool, JobError> {
         if self.running.is_none() {
-            self.running = Some(self.plan(leader, pieces)?);
+            self.running = Some(self.plan(job, leader, pieces)?);
             self.paused_at = Some(job.clock().now);
         }
         let renewal = self.running.as_mut().expect("a renewal is running");
@@ -103,13 +119,16 @@ impl Renewals {
         for piece in std::mem::take(pieces) {
             pieces.extend(renewal.replacements.remove(&piece.name).unwrap_or(Some(piece)));
         }
+        // Unless a manifest has the new pause, each new leader would compare all pieces again.
+        let has_new_pause = renewal.began_at.is_some() && renewal.request == self.served;
+        self.paused_at_uptime = renewal.began_at;
         self.compared = Some(renewal.deletions);
         self.served = renewal.request;
         self.running = None;
-        Ok(has_changes)
+        Ok(has_changes || has_new_pause)
     }
 
-    fn plan(&self, leader: &LeadingReplica, pieces: &[Row]) -> Result<Renewal, JobError> {
+    fn plan(&self, job: &Job, leader: &LeadingReplica, pieces: &[Row]) -> Result<Renewal, JobError> {
         let reader = leader.replica.reader();
         let deletions = Deletions { log_start: leader.view()?.log_start, rewrites: reader.rewrites() };
         let deleted_below = deletions.log_start.max(reader.compacted_below());
@@ -120,8 +139,20 @@ impl Renewals {
             let needs_all = leader.may_be_compacted();
             unread.extend(pieces.iter().take_while(|piece| needs_all || may_differ(piece)).map(|piece| piece.name));
         }
-        Ok(Renewal { deletions, request: self.requested, unread, replacements: BTreeMap::new() })
+        Ok(Renewal {
+            deletions,
+            request: self.requested,
+            began_at: uptime_ms(job),
+            unread,
+            replacements: BTreeMap::new(),
+        })
     }
+}
+
+/// Returns the cluster's uptime by this node's image, if it is counted.
+fn uptime_ms(job: &Job) -> Option<u64> {
+    let image = job.node.image();
+    image.has_uptime().then_some(image.bucket.uptime.ms)
 }
 
 impl Renewal {

@@ -2,52 +2,80 @@
 //! pieces and old manifests. Nothing else deletes an object of a topic that exists (tiering rule 6).
 //!
 //! A replaced manifest is not read. It becomes garbage no later than the objects that it names, and so is deleted no later.
+//!
+//! A sweep saves its waits in the folder, and the first sweep of the next leader continues them (tiering rule 19).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use highwater_protocol::ids::Monotonic;
+use prost::Message;
 
 use super::backup::Backups;
 use super::contents::{Contents, delete_in_order};
-use super::files::Folder;
+use super::files::{Folder, seal, unseal};
+use super::garbage::{Garbage, SavedGarbage, key_hash};
 use super::job::{Job, JobError, back_off_ms};
 use super::led::LeadingReplica;
 use super::lineage::Listing;
 use super::names::BackupName;
 use super::owner::confirm_owner;
+use super::uptime::confirmed_uptime;
+use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
 /// The state of a partition's sweeps.
 pub(super) struct Sweeps {
     swept_at: Monotonic,
+    /// Whether the next sweep is the one at the start of the term, which continues the waits of earlier leaders.
+    must_resume: bool,
+    /// Whether a later one has succeeded.
     has_run: bool,
     /// The sweeps in a row that have failed.
     failures: u32,
-    /// When each object was first found to be garbage, by a hash of its key: a day of backups leaves thousands.
-    garbage: BTreeMap<u64, Monotonic>,
+    garbage: Garbage,
     /// The manifests that the last sweep has seen, and those that this leader has written since.
     known: BTreeMap<Folder, BTreeSet<BackupName>>,
     pub(super) failure: Option<String>,
+}
+
+/// What the object `garbage` holds. Fields may be added, but never changed or removed.
+#[derive(Clone, PartialEq, Message)]
+struct SavedSweep {
+    #[prost(message, required, tag = "1")]
+    garbage: SavedGarbage,
+    /// The hashes of the keys of all manifests that the sweep has seen.
+    #[prost(fixed64, repeated, tag = "2")]
+    manifests: Vec<u64>,
+    /// The [`BackupName::writer`] of its leader, whose later manifests name none of this garbage.
+    #[prost(fixed64, tag = "3")]
+    writer: u64,
+}
+
+/// Returns the pause between two looks for garbage.
+pub(super) fn sweep_pause_ms(job: &Job) -> u64 {
+    SWEEP_MS.min(job.config().delete_delay_ms / 4)
 }
 
 impl Sweeps {
     pub(super) fn new(job: &Job) -> Self {
         Self {
             swept_at: job.clock().now,
+            must_resume: job.node.image().has_uptime(),
             has_run: false,
             failures: 0,
-            garbage: BTreeMap::new(),
+            garbage: Garbage::default(),
             known: BTreeMap::new(),
             failure: None,
         }
     }
 
-    /// A partition that has never used the bucket is looked at once in a term.
+    /// A partition that has never used the bucket is looked at when the term begins, and once more after a pause.
     pub(super) fn is_due(&self, job: &Job, backups: &Backups) -> bool {
-        let mut pause_ms = SWEEP_MS.min(job.config().delete_delay_ms / 4);
+        let mut pause_ms = sweep_pause_ms(job);
         if self.failures > 0 {
             pause_ms = pause_ms.min(back_off_ms(self.failures));
+        } else if self.must_resume {
+            pause_ms = 0;
         }
         let is_needless = backups.is_unused && self.has_run && self.garbage.is_empty();
         !is_needless && self.swept_at.after_ms(pause_ms) <= job.clock().now
@@ -56,7 +84,8 @@ impl Sweeps {
     pub(super) async fn run(&mut self, job: &Job, leader: &LeadingReplica, backups: &mut Backups) {
         match self.sweep(job, leader, backups).await {
             Ok(()) => {
-                self.has_run = true;
+                self.has_run = !self.must_resume;
+                self.must_resume = false;
                 self.failures = 0;
                 self.failure = None;
             }
@@ -72,14 +101,23 @@ impl Sweeps {
 
     async fn sweep(&mut self, job: &Job, leader: &LeadingReplica, backups: &mut Backups) -> Result<(), JobError> {
         let folder = leader.folder;
-        let written = std::mem::take(&mut backups.written);
-        self.known.entry(folder).and_modify(|known| known.extend(written));
+        if self.must_resume && backups.is_unused {
+            // This leader has just found the folder empty.
+            return Ok(());
+        }
         let listing = Listing::read(job, folder).await?;
         let mut keys = listing.keys();
         if keys.is_empty() && backups.is_unused {
             return Ok(());
         }
         backups.is_unused = false;
+
+        let is_saved = keys.remove(folder.garbage_key().as_str());
+        if is_saved && self.known.is_empty() {
+            self.resume(job, &listing).await?;
+        }
+        let written = std::mem::take(&mut backups.written);
+        self.known.entry(folder).and_modify(|known| known.extend(written));
 
         // The listing comes first. If this replica leads after it, no later leader has uploaded any of these objects.
         let manifest = leader.confirmed_manifest(job).await?;
@@ -100,7 +138,54 @@ impl Sweeps {
             "an object with a committed row counts as garbage (tiering rule 6)"
         );
         self.known = listing.folders.iter().map(|contents| (contents.folder, contents.manifests.clone())).collect();
-        self.delete_due(job, keys).await
+
+        // A bucket that rejects deletions still has to keep the waits.
+        let deleted = self.delete_due(job, keys).await;
+        let saved = self.save(job, folder, backups, is_saved).await;
+        deleted.and(saved)
+    }
+
+    /// Takes over what the last sweep of an earlier leader knew. Without that, all waits start again.
+    async fn resume(&mut self, job: &Job, listing: &Listing) -> Result<(), JobError> {
+        let key = listing.own().folder.garbage_key();
+        let saved: SavedSweep = match job.bucket.get(&key, None).await.and_then(|bytes| unseal(&key, bytes)) {
+            Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => return Ok(()),
+            read => read?,
+        };
+        self.garbage = Garbage::resume(&saved.garbage, &job.node.image().bucket, job.clock().now);
+
+        let seen = BTreeSet::from_iter(saved.manifests);
+        for Contents { folder, manifests, .. } in &listing.folders {
+            let mut known = manifests.clone();
+            known.retain(|name| name.writer == saved.writer || seen.contains(&key_hash(&folder.manifest_key(*name))));
+            self.known.insert(*folder, known);
+        }
+        Ok(())
+    }
+
+    /// Writes the waits into the folder. If there are none, it deletes those that an earlier sweep has saved.
+    async fn save(&mut self, job: &Job, folder: Folder, backups: &mut Backups, is_saved: bool) -> Result<(), JobError> {
+        if !job.node.image().has_uptime() {
+            return Ok(());
+        }
+        if self.garbage.lacks_stamps()
+            && let Some(uptime) = confirmed_uptime(job).await
+        {
+            self.garbage.stamp(uptime);
+        }
+
+        let garbage = self.garbage.to_saved(&job.node.image().bucket);
+        if let Some(garbage) = garbage {
+            let mut manifests = Vec::new();
+            for (folder, names) in &self.known {
+                manifests.extend(names.iter().map(|name| key_hash(&folder.manifest_key(*name))));
+            }
+            let saved = SavedSweep { garbage, manifests, writer: backups.lineage.writer(job) };
+            job.bucket.put(&folder.garbage_key(), seal(&saved)).await?;
+        } else if is_saved {
+            job.bucket.delete(vec![folder.garbage_key()]).await?;
+        }
+        if self.garbage.lacks_stamps() { Err(JobError::Interrupted) } else { Ok(()) }
     }
 
     /// Returns the keys of the backups that are being made, are not replaced yet, or are held.
@@ -138,26 +223,15 @@ impl Sweeps {
         contents.manifests.difference(known).copied().collect()
     }
 
-    /// Deletes those of the objects that have been garbage for the whole delay, by this leader's monotonic clock.
+    /// Deletes those of the objects that have been garbage for the whole delay.
     async fn delete_due(&mut self, job: &Job, garbage: BTreeSet<&str>) -> Result<(), JobError> {
-        let now = job.clock().now;
-        let before = std::mem::take(&mut self.garbage);
-        let mut due = Vec::new();
-        for key in garbage {
-            let mut hasher = DefaultHasher::new();
-            key.hash(&mut hasher);
-            let since = before.get(&hasher.finish()).copied().unwrap_or(now);
-            self.garbage.insert(hasher.finish(), since);
-            if planted!(DeletedAtOnce) {
-                due.push(key.to_owned());
-            }
-            if since.after_ms(job.config().delete_delay_ms) <= now {
-                due.push(key.to_owned());
-            }
-        }
+        let keys = garbage.into_iter().map(str::to_owned).collect();
+        let uptime = job.node.image().bucket.uptime;
+        let due = self.garbage.update(keys, job.clock().now, uptime, job.config().delete_delay_ms);
         if !due.is_empty() {
             confirm_owner(job).await?;
-            delete_in_order(job.bucket.as_ref(), due).await?;
+            delete_in_order(job.bucket.as_ref(), due.clone()).await?;
+            self.garbage.forget(&due);
         }
         Ok(())
     }

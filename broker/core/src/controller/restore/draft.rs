@@ -23,7 +23,7 @@ use super::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
 use crate::controller::backup::SavedTopic;
-use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_deleted};
+use crate::controller::bucket::{Beginnings, BucketChange, Origins, StoredBucketChange, remember_deleted};
 use crate::controller::change::{Change, ConfigChange, Kind};
 use crate::controller::findings::KeptFindings;
 use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
@@ -163,8 +163,10 @@ impl<'a> RestoreDraft<'a> {
                 }
                 (String::new(), Ok(vec![image.mirrors.restore_added(*added)]))
             }
-            Kind::Bucket(change) if matches!(change.change, Some(BucketChange::Deleted(_))) => {
-                (String::new(), Ok(vec![Kind::Bucket(change).into()]))
+            Kind::Bucket(StoredBucketChange { change: Some(BucketChange::Deleted(mut topic)) }) => {
+                // The uptime of another cluster means nothing here, so the delay starts again.
+                topic.waits_since = image.bucket.uptime.stamp();
+                (String::new(), Ok(vec![BucketChange::Deleted(topic).into()]))
             }
             _ => return Err(invalid("the backup has a change that no backup should have")),
         };

@@ -71,7 +71,7 @@ fn a_folder_stays_although_the_image_lacks_its_topic() {
 }
 
 /// Creates a topic whose first partition has a record in the bucket.
-fn create_tiered(world: &mut World, name: &str, word: &str) -> Result<PartitionId, Violation> {
+pub(super) fn create_tiered(world: &mut World, name: &str, word: &str) -> Result<PartitionId, Violation> {
     world.create_topic(name);
     wait(world, "the topic", |world| world.image().topic(name).is_some())?;
     ensure(world.configure_topic(name, TIERED)?, "the controller rejects the settings")?;

@@ -8,6 +8,7 @@ mod losses;
 mod operator;
 mod owners;
 mod reading;
+mod restarts;
 mod trimming;
 mod uploading;
 
@@ -131,7 +132,7 @@ fn has_rows(world: &mut World, place: PartitionId, expected: &[i64]) -> Verdict 
 
 /// The keys of a partition's objects with records.
 fn objects(world: &World, place: PartitionId) -> Vec<String> {
-    world.objects_of(place).into_iter().filter(|key| !key.contains("manifest")).collect()
+    world.objects_of(place).into_iter().filter(|key| !key.contains("manifest") && !key.ends_with("/garbage")).collect()
 }
 
 /// Checks what each replica gives a consumer, and that the bucket ends with all that is needed and nothing else.

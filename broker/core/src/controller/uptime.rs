@@ -1,0 +1,74 @@
+//! The cluster's uptime, which measures how long objects have waited for their deletion (tiering rule 19).
+//!
+//! A node's monotonic clock starts over at each restart, and a wall clock may be wrong. So the controller's leader
+//! measures short steps with its monotonic clock, and adds each to a sum in the controller's log. The cost: time
+//! without a leader does not count, and neither does the unfinished last step of each leader.
+
+use prost::Message;
+
+/// How long the cluster has run with a bucket. It is 0 below `highwater.version` 17.
+///
+/// Invariant: from any moment on, [`Self::ms`] passes that moment's [`Self::stamp`] by at most the true time since.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Uptime {
+    /// The sum of all finished steps.
+    #[prost(uint64, tag = "1")]
+    pub ms: u64,
+    /// The most that the running step may add.
+    #[prost(uint64, tag = "2")]
+    pub step_limit_ms: u64,
+}
+
+/// Ends the running step, and begins the next.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct UptimeStep {
+    /// The uptime that the leader saw when it began to measure. The step is rejected if that has changed.
+    #[prost(message, required, tag = "1")]
+    pub from: Uptime,
+    /// The time that it has measured since.
+    #[prost(uint64, tag = "2")]
+    pub elapsed_ms: u64,
+    /// The limit of the next step.
+    #[prost(uint64, tag = "3")]
+    pub next_limit_ms: u64,
+}
+
+impl Uptime {
+    /// Returns the uptime to store for a wait that begins now. It is the latest end of the running step, because that
+    /// step began before the wait. An old image gives a stamp that is too early.
+    pub fn stamp(self) -> u64 {
+        self.ms.saturating_add(self.step_limit_ms)
+    }
+
+    /// Whether at least `wait_ms` have passed since a stamp was taken.
+    pub fn has_passed(self, stamp: u64, wait_ms: u64) -> bool {
+        stamp.saturating_add(wait_ms) <= self.ms
+    }
+
+    /// Returns the uptime after a step, unless the step began at another uptime.
+    pub(super) fn after(self, step: UptimeStep) -> Option<Self> {
+        let ms = self.ms.saturating_add(step.elapsed_ms.min(self.step_limit_ms));
+        (step.from == self).then_some(Self { ms, step_limit_ms: step.next_limit_ms })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RUNNING: Uptime = Uptime { ms: 5000, step_limit_ms: 1000 };
+
+    #[test]
+    fn a_step_that_began_before_a_wait_adds_nothing_to_it() {
+        let step = UptimeStep { from: RUNNING, elapsed_ms: 86_400_000, next_limit_ms: 1000 };
+        let later = RUNNING.after(step).expect("it is accepted");
+        assert!(!later.has_passed(RUNNING.stamp(), 1));
+    }
+
+    #[test]
+    fn a_step_counts_once() {
+        let step = UptimeStep { from: RUNNING, elapsed_ms: 700, next_limit_ms: 1000 };
+        let later = RUNNING.after(step).expect("it is accepted");
+        assert_eq!((later.ms, later.after(step)), (5700, None));
+    }
+}
