@@ -1,4 +1,5 @@
-//! The backup of one topic that `topic trim` and the console ask for. DeleteRecords makes none, because stream processors send it all the time.
+//! The backup of one topic that `topic trim` and the console ask for. DeleteRecords makes none, because stream
+//! processors send it all the time.
 
 use highwater_core::controller::topics::is_internal;
 use highwater_core::rejection::Rejection;

@@ -90,7 +90,8 @@ async fn back_up(admin: &Admin, name: &str) -> Result<Option<i64>, Failure> {
         // The trim needs the same right, and reports that itself.
         Err(error) if error.kind() == Kind::Denied => Ok(None),
         Err(error) => Err(Failure::Error(format!(
-            "no record is deleted, because the backup failed ({error}). Try again, or add --no-backup to trim without one"
+            "no record is deleted, because the backup failed ({error}). Try again, or add --no-backup to trim \
+             without one"
         ))),
     }
 }
