@@ -41,6 +41,15 @@ pub enum Batches {
     Whole,
 }
 
+/// How reliable the highest timestamp in the header of a batch is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HeaderTimestamps {
+    /// A leader has compared it with the records.
+    Checked,
+    /// It may be only the producer's word, so the log reads the records.
+    Claimed,
+}
+
 /// A log as its single owner sees it.
 pub struct Log {
     pub(crate) shared: Arc<SharedLog>,
@@ -126,11 +135,16 @@ impl Log {
 
     /// Appends entries to the page cache. Each frame already carries its offset and term.
     pub fn append(&mut self, entries: &[LogEntry]) -> Result<(), StorageError> {
+        self.append_with(entries, HeaderTimestamps::Claimed)
+    }
+
+    /// Like [`Self::append`], for a caller that knows how reliable the headers of the batches are.
+    pub fn append_with(&mut self, entries: &[LogEntry], timestamps: HeaderTimestamps) -> Result<(), StorageError> {
         let shared = Arc::clone(&self.shared);
         // Neighbouring batches share one write. An internal entry may open a segment, and is written alone.
         for run in entries.chunk_by(|entry, next| is_batch(&entry.frame) && is_batch(&next.frame)) {
             self.shared.check_usable()?;
-            let done = shared.files.queue.scheduler.block(Blocking::PageCache, || self.append_run(run));
+            let done = shared.files.queue.scheduler.block(Blocking::PageCache, || self.append_run(run, timestamps));
             self.shared.note_failure(done)?;
         }
         Ok(())
@@ -236,7 +250,7 @@ impl Log {
     }
 
     /// Appends one internal entry, or batches.
-    fn append_run(&mut self, run: &[LogEntry]) -> Result<(), StorageError> {
+    fn append_run(&mut self, run: &[LogEntry], timestamps: HeaderTimestamps) -> Result<(), StorageError> {
         let (mut last, mut next_offset) = {
             let state = self.shared.state.read();
             (state.last, state.next_offset)
@@ -260,16 +274,27 @@ impl Log {
 
         let mut start = segment.write(&run.iter().map(|entry| &entry.frame[..]).collect::<Vec<_>>())?;
         for (number, (entry, frame)) in run.iter().zip(&frames).enumerate() {
-            self.note(&segment, start, entry, frame, number + 1 == run.len());
+            // Computed before any lock is taken, because other threads wait for them.
+            let newest = match (frame, timestamps) {
+                (Frame::Batch(header, _), HeaderTimestamps::Checked) => Some(header.max_timestamp),
+                _ => cheap_max_timestamp(frame, entry.frame.len()),
+            };
+            self.note(&segment, start, entry, frame, newest, number + 1 == run.len());
             start += entry.frame.len() as u64;
         }
         Ok(())
     }
 
-    fn note(&mut self, segment: &Arc<Segment>, start: u64, entry: &LogEntry, frame: &Frame<'_>, ends_write: bool) {
+    fn note(
+        &mut self,
+        segment: &Arc<Segment>,
+        start: u64,
+        entry: &LogEntry,
+        frame: &Frame<'_>,
+        newest: Option<i64>,
+        ends_write: bool,
+    ) {
         let length = entry.frame.len() as u64;
-        // Computed before taking the locks below, because other threads wait for them.
-        let newest = cheap_max_timestamp(frame, entry.frame.len());
         // Add first: a sync that sees the new bytes subtracts them.
         self.shared.count_unsynced(length);
         self.shared.files.queue.count_added(length);

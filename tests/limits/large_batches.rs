@@ -9,7 +9,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::clock::now_ms;
 use highwater_tests::node::TestNode;
-use highwater_tests::{calls, wait};
+use highwater_tests::{calls, malformed, wait};
 
 const MIB: usize = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(120);
@@ -69,6 +69,40 @@ fn a_small_node_accepts_and_compacts_250_mib_in_one_batch() {
     node.create_topic("validated", 1, &[("value.schema.validation", "id")]);
     assert_eq!(produce(&node, "validated", documents(250, MIB)), ErrorCode::KafkaStorageError);
     assert!(node.process.peak() < 160 * MIB as u64, "{} bytes", node.process.peak());
+}
+
+/// Builds a batch of one record with a value of this many zeros, in a zstd frame that announces a window of 128 MiB.
+fn zeros_in_largest_window(value_bytes: usize) -> BytesMut {
+    const BLOCK_BYTES: usize = 128 << 10;
+    let varint = |number: usize| {
+        let mut bytes = [0, 7, 14, 21, 28].map(|shift| ((2 * number) >> shift) as u8 | 0x80);
+        bytes[4] &= 0x7f;
+        bytes
+    };
+    // A block begins with its length, its kind, and whether it is the last one. Kind 0 is literal, and 1 repeats a byte.
+    let block = |length: usize, kind: usize, is_last: bool, bytes: &[u8]| {
+        [&(length << 3 | kind << 1 | usize::from(is_last)).to_le_bytes()[..3], bytes].concat()
+    };
+
+    let start = [&varint(value_bytes + 10)[..], &[0, 0, 0, 1], &varint(value_bytes)].concat();
+    let mut frame = vec![0x28, 0xb5, 0x2f, 0xfd, 0, (27 - 10) << 3];
+    frame.extend(block(start.len(), 0, false, &start));
+    frame.extend(block(BLOCK_BYTES, 1, false, &[0]).repeat(value_bytes / BLOCK_BYTES));
+    frame.extend(block(1, 0, true, &[0]));
+    malformed::with_payload(Compression::Zstd, 1, &frame)
+}
+
+/// Before nodes validated compressed records, they stored these batches without decompressing them.
+#[test]
+#[ignore = "needs root"]
+fn a_small_node_validates_the_largest_window_and_more_than_its_memory() {
+    let node = start_small();
+    node.create_topic("t", 1, &[]);
+    for value_bytes in [5 * MIB, 300 * MIB] {
+        assert_eq!(produce(&node, "t", zeros_in_largest_window(value_bytes)), ErrorCode::None, "{value_bytes} bytes");
+    }
+    let heap_bytes = node.process.peak() - node.process.resident_files();
+    assert!(heap_bytes < 200 * MIB as u64, "{heap_bytes} bytes");
 }
 
 /// After the limit had shrunk, a deleted key got its old value back, and health said `healthy`.

@@ -3,7 +3,6 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use highwater_protocol::records::batch::{HEADER_BYTES, stamp_crc};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
@@ -166,11 +165,10 @@ fn a_record_that_cannot_be_decoded_is_listed_apart_and_comes_again() {
     let http = node.caller();
     let mut batch = BatchBuilder::new(Compression::Zstd);
     batch.push(&Record::new(Some("a"), Some(&"long ".repeat(100)), 1_700_000_000_000));
-    let mut batch = batch.build().expect("a batch");
-    batch[HEADER_BYTES..].fill(0xff);
-    stamp_crc(&mut batch);
+    let batch = batch.build().expect("a batch");
     let mut wire = node.connect();
     assert_eq!(calls::produce(&mut wire, "t", 0, -1, batch).expect("answers").error_code, 0);
+    node.spoil_stored_batch("t", 0);
     http.post(WRITE, r#"{"key":"b","value":1}"#).json(200);
 
     let answer = http.post(&format!("{RECEIVE}?as=base64"), WAITING).json(200);

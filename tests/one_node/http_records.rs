@@ -4,7 +4,6 @@ use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
 use highwater_client::{Client, Record as NewRecord};
-use highwater_protocol::records::batch::{HEADER_BYTES, stamp_crc};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
@@ -309,19 +308,18 @@ fn a_search_never_returns_damaged_bytes() {
 fn readers_get_past_a_batch_that_a_producer_has_encoded_wrongly() {
     let mut fixture = HttpTopic::start(1);
     fixture.write(0, Compression::None, [0], "v");
-    let mut batch = BatchBuilder::new(Compression::Gzip);
-    batch.push(&Record::new(None, Some("v"), 1));
-    let mut batch = batch.build().expect("a batch");
-    batch[HEADER_BYTES..].fill(0);
-    stamp_crc(&mut batch);
-    assert_eq!(calls::produce(&mut fixture.wire, "t", 0, -1, batch).expect("answers").error_code, 0);
+    fixture.write(0, Compression::Gzip, [1], "v");
+    fixture.node.spoil_stored_batch("t", 1);
     fixture.write(0, Compression::None, [2], "v");
     for from in ["earliest", "latest"] {
         let found = fixture.http.get(&format!("/v1/topics/t/search?from={from}")).found();
         assert_eq!((found.records.len(), found.failures.len()), (2, 1), "{found:?}");
     }
     assert_eq!(fixture.http.get(READ).json(200)["next"], "1");
-    fixture.http.get(&format!("{READ}?from=1")).fails(500, "t-0: cannot read offsets 1 to 1");
+    for words in ["t-0: cannot read offsets 1 to 1", "continue with from=2"] {
+        fixture.http.get(&format!("{READ}?from=1")).fails(500, words);
+    }
+    assert_eq!(fixture.http.get(&format!("{READ}?from=2")).json(200)["next"], "3");
     let mut tail = fixture.http.get("/v1/tail?topic=t&from=1");
     assert_eq!(
         (&tail.next("failure")["error"], &tail.next("message")["key"]),

@@ -33,6 +33,7 @@ mod listeners;
 mod live_settings;
 mod login;
 mod made_for_kafka;
+mod malformed_batches;
 mod mirror;
 mod mirror_state;
 mod openapi;

@@ -17,6 +17,7 @@ pub mod login_node;
 pub mod loop_disk;
 pub mod loopback;
 pub mod lossy_proxy;
+pub mod malformed;
 pub mod mirror;
 pub mod network;
 pub mod node;

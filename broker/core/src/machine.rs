@@ -173,6 +173,10 @@ pub trait Machine: Default + Send + 'static {
     fn batches_change_manifest(&self) -> bool {
         false
     }
+    /// Whether the next batch is one whose records the leader validates, so that its header has their highest timestamp.
+    fn validates_batches(&self) -> bool {
+        false
+    }
     /// Estimates the memory of the state that clients can pile up. It is called after each step, so it must not iterate.
     fn state_bytes(&self) -> usize {
         0

@@ -356,7 +356,7 @@ impl NodeThreads {
         }
     }
 
-    /// Finds the timestamps of compressed records after they were appended.
+    /// Finds the timestamps of compressed batches that were appended without validation, such as those of a mirror.
     fn timestamps(&self) {
         platform::set_thread_niceness(TIMESTAMP_NICENESS);
         while !self.is_stopping() {

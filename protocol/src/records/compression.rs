@@ -5,8 +5,10 @@ use std::io::{Read, Write};
 use bytes::Bytes;
 
 use super::batch::{BatchHeader, HEADER_BYTES, RecordsError};
+use super::lz4::Lz4Reader;
 use super::memory::{self, ReservedMemory, UNRESERVED_BYTES, reserve};
 use super::snappy::LongBlock;
+use super::zstd_reader::{ZstdReader, largest_window};
 
 /// The magic bytes of xerial's snappy format, which Java and other clients write around the blocks.
 const XERIAL: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
@@ -18,18 +20,10 @@ const SNAPPY_RATIO: usize = 22;
 const SNAPPY_BLOCK: usize = 32 * 1024;
 /// A snappy block with more decompressed bytes is read piece by piece, which is slower.
 const LONG_SNAPPY_BLOCK: usize = 1 << 20;
-/// The magic bytes of an LZ4 frame, and the flag after them for independent blocks.
-const LZ4_MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
-const LZ4_INDEPENDENT: u8 = 0x20;
 /// From this level on, zstd's default window needs gigabytes of memory, so it is limited to 8 MiB (a power of two),
 /// which every client can read.
 const ZSTD_LARGE_WINDOW_LEVEL: i32 = 20;
 const ZSTD_WRITE_WINDOW_LOG: u32 = 23;
-/// Largest window that a zstd frame may use when it is read, as a power of two.
-const ZSTD_READ_WINDOW_LOG: u32 = 27;
-/// The magic bytes of a zstd frame, and the flag after them for a window that is as large as the content.
-const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-const ZSTD_SINGLE_SEGMENT: u8 = 0x20;
 const INFLATE_STEP: usize = 16 * 1024;
 
 /// The compression codec of a batch.
@@ -256,30 +250,9 @@ fn read_into(buffer: &mut Vec<u8>, mut source: Decompressor<'_>, most_bytes: usi
 /// Returns the size of a whole batch's zstd window, or 0 for other codecs. A decoder keeps so much of its output in memory.
 pub fn window_bytes(batch: &[u8]) -> usize {
     match BatchHeader::decode(batch).and_then(|header| header.compression()) {
-        Ok(Compression::Zstd) => zstd_window_bytes(batch.get(HEADER_BYTES..).unwrap_or_default()),
+        Ok(Compression::Zstd) => largest_window(batch.get(HEADER_BYTES..).unwrap_or_default()),
         _ => 0,
     }
-}
-
-fn zstd_window_bytes(mut frames: &[u8]) -> usize {
-    let mut largest = 0;
-    while let Ok(length @ 1..) = zstd::zstd_safe::find_frame_compressed_size(frames) {
-        largest = largest.max(zstd_frame_window(frames));
-        frames = frames.get(length..).unwrap_or_default();
-    }
-    // A decoder also reads the beginning of a damaged frame.
-    largest.max(zstd_frame_window(frames))
-}
-
-fn zstd_frame_window(frame: &[u8]) -> usize {
-    let Some([flags, window, ..]) = frame.strip_prefix(&ZSTD_MAGIC) else { return 0 };
-    let mut bytes = zstd::zstd_safe::get_frame_content_size(frame).ok().flatten().unwrap_or(u64::MAX);
-    if flags & ZSTD_SINGLE_SEGMENT == 0 {
-        // Five bits give a power of two from 1 KiB on, and three bits add eighths of it.
-        let base = 1024u64 << (window >> 3);
-        bytes = bytes.min(base + base / 8 * u64::from(window & 7));
-    }
-    usize::try_from(bytes.min(1 << ZSTD_READ_WINDOW_LOG)).unwrap_or(usize::MAX)
 }
 
 /// Returns the decompressed size. Fails if it exceeds `limit`.
@@ -294,29 +267,23 @@ pub(super) struct Decompressor<'a> {
     source: Box<dyn Read + 'a>,
     left: usize,
     limit: usize,
-    /// The input of zstd, until its window is reserved. A window takes memory only as it fills, and few batches fill one.
-    unreserved_frames: Option<&'a [u8]>,
-    window: ReservedMemory,
 }
 
 impl<'a> Decompressor<'a> {
     pub(super) fn new(codec: Compression, bytes: &'a [u8], limit: usize) -> Result<Self, RecordsError> {
         let source: Box<dyn Read + 'a> = match codec {
             Compression::None => Box::new(bytes),
-            Compression::Gzip => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
+            Compression::Gzip => Box::new(flate2::bufread::MultiGzDecoder::new(bytes)),
             Compression::Snappy => Box::new(SnappyReader::new(bytes, limit)?),
-            Compression::Lz4 => {
-                check_lz4(bytes)?;
-                Box::new(lz4_flex::frame::FrameDecoder::new(bytes))
-            }
-            Compression::Zstd => {
-                let mut decoder = zstd::Decoder::new(bytes).map_err(records_error)?;
-                decoder.window_log_max(ZSTD_READ_WINDOW_LOG).map_err(records_error)?;
-                Box::new(decoder)
-            }
+            Compression::Lz4 => Box::new(Lz4Reader::new(bytes)?),
+            Compression::Zstd => Box::new(ZstdReader::new(bytes)?),
         };
-        let unreserved_frames = (codec == Compression::Zstd).then_some(bytes);
-        Ok(Self { source, left: limit, limit, unreserved_frames, window: ReservedMemory::default() })
+        Ok(Self { source, left: limit, limit })
+    }
+
+    /// Returns how many bytes were read so far.
+    pub(super) fn output_bytes(&self) -> usize {
+        self.limit - self.left
     }
 
     /// Fails if this number of further bytes would exceed the limit.
@@ -330,22 +297,8 @@ impl Read for Decompressor<'_> {
         let count = self.source.read(to)?;
         self.check_room_for(count).map_err(std::io::Error::other)?;
         self.left -= count;
-
-        if self.limit - self.left > UNRESERVED_BYTES
-            && let Some(frames) = self.unreserved_frames.take()
-        {
-            self.window = reserve(zstd_window_bytes(frames).min(self.limit)).map_err(std::io::Error::other)?;
-        }
         Ok(count)
     }
-}
-
-/// Rejects LZ4 frames that Java rejects too: the legacy format, and blocks that depend on earlier ones. Reading them
-/// would allocate up to 16 MiB for a header of a few bytes.
-fn check_lz4(bytes: &[u8]) -> Result<(), RecordsError> {
-    let is_ours = bytes.starts_with(&LZ4_MAGIC) && bytes.get(4).is_some_and(|flags| flags & LZ4_INDEPENDENT != 0);
-    let reason = "not an LZ4 frame with independent blocks";
-    if is_ours { Ok(()) } else { Err(RecordsError::Decompression(reason.to_owned())) }
 }
 
 fn compress_snappy(mut source: impl Read, mut packed: LimitedBuffer) -> std::io::Result<LimitedBuffer> {
@@ -507,7 +460,8 @@ mod tests {
         let mut encoder = lz4_flex::frame::FrameEncoder::with_frame_info(info, Vec::new());
         encoder.write_all(b"text").expect("compresses");
         let mut linked = encoder.finish().expect("compresses");
-        linked[4] &= !LZ4_INDEPENDENT;
+        // The flag for independent blocks.
+        linked[4] &= !0x20;
         for bytes in [legacy, Bytes::from(linked)] {
             let mut refused = Ok(Bytes::new());
             let used = allocation_counter::measure(|| refused = decompress(Compression::Lz4, &bytes, 100));

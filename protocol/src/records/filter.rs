@@ -1,4 +1,4 @@
-//! Removes records from a batch, for compaction and trims.
+//! Rewrites the records of a batch: removes some for compaction and trims, or corrects their offsets.
 //!
 //! The batch is decompressed twice, to choose records and to copy them. So only the compressed result is in memory.
 
@@ -127,6 +127,19 @@ pub fn trimmed(batch: &Batch, inflated: usize, log_start: Offset) -> Result<Filt
     selection.apply(batch, inflated)
 }
 
+/// Gives the records of a batch consecutive offsets, whatever offsets they claim. Fails if they exceed `inflated` bytes when
+/// decompressed.
+pub fn renumbered(batch: &Batch, inflated: usize) -> Result<BytesMut, RecordsError> {
+    let mut selection = Selection { renumbers: true, ..Selection::new(batch.header) };
+    let payload = batch.payload();
+    let mut stream = RecordStream::new(&batch.header, &payload, inflated)?;
+    while let Some(outline) = stream.advance()? {
+        selection.add(RecordStart::of(&stream, outline), true);
+    }
+    drop(stream);
+    selection.rewrite(batch, inflated)
+}
+
 fn read_keyed<K: KeySink>(
     stream: &mut RecordStream<'_>,
     header: &BatchHeader,
@@ -184,11 +197,13 @@ struct Selection {
     old_count: usize,
     /// The size of the records that stay, before compression.
     bytes: usize,
+    /// Whether the offset of each record follows from its position.
+    renumbers: bool,
 }
 
 impl Selection {
     fn new(header: BatchHeader) -> Self {
-        Self { header: BatchHeader { count: 0, ..header }, bits: Vec::new(), old_count: 0, bytes: 0 }
+        Self { header: BatchHeader { count: 0, ..header }, bits: Vec::new(), old_count: 0, bytes: 0, renumbers: false }
     }
 
     fn add(&mut self, start: RecordStart, stays: bool) {
@@ -200,12 +215,20 @@ impl Selection {
         self.bits.resize(position / 64 + 1, 0);
         self.bits[position / 64] |= 1 << (position % 64);
 
-        let body_bytes = start.body_bytes(&self.header);
+        let body_bytes = self.new_start(start, position).body_bytes(&self.header);
         self.bytes = self.bytes.saturating_add(body_bytes).saturating_add(varint_bytes(length(body_bytes)));
         if self.header.count == 0 || start.outline.timestamp > self.header.max_timestamp {
             self.header.max_timestamp = start.outline.timestamp;
         }
         self.header.count += 1;
+    }
+
+    /// Returns the start that the record at a position of the old batch gets.
+    fn new_start(&self, mut start: RecordStart, position: usize) -> RecordStart {
+        if self.renumbers {
+            start.outline.offset = self.header.base_offset.saturating_add(length(position));
+        }
+        start
     }
 
     fn contains(&self, position: usize) -> bool {
@@ -219,12 +242,15 @@ impl Selection {
         if self.header.count == batch.header.count && self.header.attributes == batch.header.attributes {
             return Ok(Filtered::Unchanged);
         }
+        self.rewrite(batch, inflated).map(Filtered::Batch)
+    }
 
+    fn rewrite(&self, batch: &Batch, inflated: usize) -> Result<BytesMut, RecordsError> {
         let payload = batch.payload();
         let stream = RecordStream::new(&batch.header, &payload, inflated)?;
         let records = SelectedRecords { stream, selection: self, position: 0, start: BytesMut::new() };
         let body = compress_from(self.header.compression()?, None, records, self.bytes, usize::MAX)?;
-        Ok(Filtered::Batch(assemble(self.header, &body)))
+        Ok(assemble(self.header, &body))
     }
 }
 
@@ -258,10 +284,11 @@ impl SelectedRecords<'_> {
     /// Moves to the next record that stays. Returns whether there is one.
     fn advance(&mut self) -> Result<bool, RecordsError> {
         while let Some(outline) = self.stream.advance()? {
-            let stays = self.selection.contains(self.position);
+            let position = self.position;
             self.position += 1;
-            if stays {
-                RecordStart::of(&self.stream, outline).encode(&self.selection.header, &mut self.start);
+            if self.selection.contains(position) {
+                let start = self.selection.new_start(RecordStart::of(&self.stream, outline), position);
+                start.encode(&self.selection.header, &mut self.start);
                 return Ok(true);
             }
         }

@@ -1,11 +1,12 @@
 //! Reads records while their batch is decompressed. No record has to be in memory unless the caller asks for all of it.
 
+use std::borrow::Cow;
 use std::io::Read;
 
 use bytes::Bytes;
 
 use super::batch::{BatchHeader, RecordsError};
-use super::compression::{Decompressor, records_error};
+use super::compression::{Compression, Decompressor, records_error};
 use super::memory::reserve;
 use super::outline::Outline;
 use super::record::{DELIVER_AT, Header, Record, get_bytes, get_header_count, get_headers, unzigzag};
@@ -14,13 +15,16 @@ use super::record::{DELIVER_AT, Header, Record, get_bytes, get_header_count, get
 const READ_BYTES: usize = 16 * 1024;
 /// A longer value of the header [`DELIVER_AT`] is no time.
 const DELIVER_AT_BYTES: usize = 1024;
+/// The longest encodings of numbers with 32 and 64 bits. Only the timestamp of a record has 64.
+const INT_BYTES: u32 = 5;
+const LONG_BYTES: u32 = 10;
 
 /// The records of a batch. After [`Self::advance`], the caller may read the rest of the record in one of several ways.
 pub struct RecordStream<'a> {
     header: BatchHeader,
     decompressor: Decompressor<'a>,
-    /// Decompressed bytes. Those from `at` to `end` are unread.
-    buffer: Vec<u8>,
+    /// Decompressed bytes, or all records of an uncompressed batch. Those from `at` to `end` are unread.
+    buffer: Cow<'a, [u8]>,
     at: usize,
     end: usize,
     /// The position of the current record in the batch.
@@ -29,6 +33,8 @@ pub struct RecordStream<'a> {
     record_bytes: usize,
     key_length: i64,
     headers_left: usize,
+    /// The longest encoding of any number but the timestamp.
+    number_bytes: u32,
 }
 
 /// What compaction and queues have to know about the rest of a record.
@@ -43,16 +49,19 @@ pub struct RecordSummary {
 impl<'a> RecordStream<'a> {
     /// Takes a header and the bytes after it. Reading fails once the records exceed `limit` bytes when decompressed.
     pub fn new(header: &BatchHeader, payload: &'a [u8], limit: usize) -> Result<Self, RecordsError> {
+        let codec = header.compression()?;
+        let is_read_in_place = codec == Compression::None && payload.len() <= limit;
         Ok(Self {
             header: *header,
-            decompressor: Decompressor::new(header.compression()?, payload, limit)?,
-            buffer: vec![0; READ_BYTES],
+            decompressor: Decompressor::new(codec, payload, limit)?,
+            buffer: if is_read_in_place { Cow::Borrowed(payload) } else { Cow::Owned(vec![0; READ_BYTES]) },
             at: 0,
-            end: 0,
+            end: if is_read_in_place { payload.len() } else { 0 },
             index: -1,
             record_bytes: 0,
             key_length: -1,
             headers_left: usize::MAX,
+            number_bytes: LONG_BYTES,
         })
     }
 
@@ -60,6 +69,17 @@ impl<'a> RecordStream<'a> {
     #[must_use]
     pub fn with_header_limit(self, headers: usize) -> Self {
         Self { headers_left: headers, ..self }
+    }
+
+    /// Fails at a number whose encoding is longer than Java's consumer reads.
+    #[must_use]
+    pub fn with_short_numbers(self) -> Self {
+        Self { number_bytes: INT_BYTES, ..self }
+    }
+
+    /// Returns how many bytes were decompressed so far.
+    pub fn decompressed_bytes(&self) -> usize {
+        self.decompressor.output_bytes()
     }
 
     /// Moves to the next record. Returns `None` after the last one.
@@ -72,11 +92,14 @@ impl<'a> RecordStream<'a> {
 
         // The length is not part of what it counts.
         self.record_bytes = usize::MAX;
+        if !self.fill()? {
+            return Err(self.bad("the batch has fewer records than its header says"));
+        }
         self.record_bytes = self.length()?.ok_or_else(|| self.bad("a record without a length"))?;
         let _attributes = self.byte()?;
-        let timestamp_delta = self.varint()?;
-        let offset_delta = self.varint()?;
-        self.key_length = self.varint()?;
+        let timestamp_delta = self.varint(LONG_BYTES)?;
+        let offset_delta = self.varint(self.number_bytes)?;
+        self.key_length = self.varint(self.number_bytes)?;
 
         let timestamp = if self.header.is_log_append_time() {
             self.header.max_timestamp
@@ -87,23 +110,27 @@ impl<'a> RecordStream<'a> {
         Ok(Some(Outline { offset, timestamp, has_key: self.key_length >= 0 }))
     }
 
+    /// Checks the rest of the record.
+    pub fn check_record(&mut self) -> Result<(), RecordsError> {
+        self.key_and_value(|_| ())?;
+        for _ in 0..self.header_count()? {
+            let key_length = self.header_key_length()?;
+            self.visit(key_length, |_| ())?;
+            let value_length = self.length()?.unwrap_or(0);
+            self.visit(value_length, |_| ())?;
+        }
+        self.check_record_end()
+    }
+
     /// Checks the rest of the record, and passes its key to `visit_key` in pieces.
     pub fn summary(&mut self, visit_key: impl FnMut(&[u8])) -> Result<RecordSummary, RecordsError> {
-        let key_length = self.nullable(self.key_length)?;
-        self.visit(key_length.unwrap_or(0), visit_key)?;
-        let value_length = self.length()?;
-        self.visit(value_length.unwrap_or(0), |_| ())?;
-
-        let count = self.length()?.ok_or_else(|| self.bad("a header count below zero"))?;
-        self.count_headers(count)?;
+        let has_value = self.key_and_value(visit_key)?;
         let mut deliver_at = None;
-        for _ in 0..count {
+        for _ in 0..self.header_count()? {
             deliver_at = self.header_if_deliver_at()?.or(deliver_at);
         }
-        if self.record_bytes > 0 {
-            return Err(self.bad("bytes after the record"));
-        }
-        Ok(RecordSummary { has_value: value_length.is_some(), deliver_at })
+        self.check_record_end()?;
+        Ok(RecordSummary { has_value, deliver_at })
     }
 
     /// Reads the rest of the record into memory of its own.
@@ -139,6 +166,7 @@ impl<'a> RecordStream<'a> {
     }
 
     /// Passes the next bytes of the record to `visit` in pieces.
+    #[inline]
     pub(super) fn visit(&mut self, mut bytes: usize, mut visit: impl FnMut(&[u8])) -> Result<(), RecordsError> {
         self.record_bytes = self.record_bytes.checked_sub(bytes).ok_or_else(|| self.bad("a length beyond the end"))?;
         while bytes > 0 {
@@ -153,6 +181,7 @@ impl<'a> RecordStream<'a> {
         Ok(())
     }
 
+    #[cold]
     pub(super) fn bad(&self, reason: &'static str) -> RecordsError {
         RecordsError::BadRecord { index: self.index, reason }
     }
@@ -167,6 +196,31 @@ impl<'a> RecordStream<'a> {
         Ok(memory.attach_to(body))
     }
 
+    /// Passes the key to `visit_key`, and skips the value. Returns whether there is a value.
+    #[inline]
+    fn key_and_value(&mut self, visit_key: impl FnMut(&[u8])) -> Result<bool, RecordsError> {
+        let key_length = self.nullable(self.key_length)?;
+        self.visit(key_length.unwrap_or(0), visit_key)?;
+        let value_length = self.length()?;
+        self.visit(value_length.unwrap_or(0), |_| ())?;
+        Ok(value_length.is_some())
+    }
+
+    #[inline]
+    fn header_count(&mut self) -> Result<usize, RecordsError> {
+        let count = self.length()?.ok_or_else(|| self.bad("a header count below zero"))?;
+        self.count_headers(count)?;
+        Ok(count)
+    }
+
+    fn header_key_length(&mut self) -> Result<usize, RecordsError> {
+        self.length()?.ok_or_else(|| self.bad("a header without a key"))
+    }
+
+    fn check_record_end(&self) -> Result<(), RecordsError> {
+        if self.record_bytes > 0 { Err(self.bad("bytes after the record")) } else { Ok(()) }
+    }
+
     fn count_headers(&mut self, count: usize) -> Result<(), RecordsError> {
         let left = self.headers_left.checked_sub(count);
         self.headers_left = left.ok_or_else(|| self.bad("the batch has too many headers"))?;
@@ -175,7 +229,7 @@ impl<'a> RecordStream<'a> {
 
     /// Reads a header, and returns it if its name is [`DELIVER_AT`].
     fn header_if_deliver_at(&mut self) -> Result<Option<Header>, RecordsError> {
-        let key_length = self.length()?.ok_or_else(|| self.bad("a header without a key"))?;
+        let key_length = self.header_key_length()?;
         let key = self.bytes_if(key_length == DELIVER_AT.len(), key_length)?;
         let is_deliver_at = key.eq_ignore_ascii_case(DELIVER_AT.as_bytes());
 
@@ -195,8 +249,9 @@ impl<'a> RecordStream<'a> {
         Ok(bytes)
     }
 
+    #[inline]
     fn length(&mut self) -> Result<Option<usize>, RecordsError> {
-        let length = self.varint()?;
+        let length = self.varint(self.number_bytes)?;
         self.nullable(length)
     }
 
@@ -208,9 +263,23 @@ impl<'a> RecordStream<'a> {
         }
     }
 
-    fn varint(&mut self) -> Result<i64, RecordsError> {
+    /// Reads a number of up to `most_bytes`. Nearly all have one or two bytes, which are in the buffer.
+    #[inline]
+    fn varint(&mut self, most_bytes: u32) -> Result<i64, RecordsError> {
+        let (value, bytes) = match self.buffer[self.at..self.end] {
+            [low @ ..0x80, ..] if self.record_bytes >= 1 => (u64::from(low), 1),
+            [low, high @ ..0x80, ..] if self.record_bytes >= 2 => (u64::from(low & 0x7f) | u64::from(high) << 7, 2),
+            _ => return self.long_varint(most_bytes),
+        };
+        self.at += bytes;
+        self.record_bytes -= bytes;
+        Ok(unzigzag(value))
+    }
+
+    #[inline(never)]
+    fn long_varint(&mut self, most_bytes: u32) -> Result<i64, RecordsError> {
         let mut value: u64 = 0;
-        for place in 0..10 {
+        for place in 0..most_bytes {
             let byte = self.byte()?;
             value |= u64::from(byte & 0x7f) << (place * 7);
             if byte & 0x80 == 0 {
@@ -220,6 +289,7 @@ impl<'a> RecordStream<'a> {
         Err(self.bad("a number without an end"))
     }
 
+    #[inline]
     fn byte(&mut self) -> Result<u8, RecordsError> {
         if self.record_bytes == 0 || !self.fill()? {
             return Err(self.bad("a number beyond the end"));
@@ -231,11 +301,20 @@ impl<'a> RecordStream<'a> {
     }
 
     /// Decompresses more bytes if necessary. Returns whether there are any.
+    #[inline]
     fn fill(&mut self) -> Result<bool, RecordsError> {
         if self.at == self.end {
-            self.end = self.decompressor.read(&mut self.buffer).map_err(records_error)?;
-            self.at = 0;
+            self.decompress_more()?;
         }
         Ok(self.at < self.end)
+    }
+
+    #[inline(never)]
+    fn decompress_more(&mut self) -> Result<(), RecordsError> {
+        if let Cow::Owned(buffer) = &mut self.buffer {
+            self.end = self.decompressor.read(buffer).map_err(records_error)?;
+            self.at = 0;
+        }
+        Ok(())
     }
 }

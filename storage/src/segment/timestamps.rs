@@ -1,8 +1,10 @@
-//! The highest timestamp of a segment, taken from its records and not from the batch headers, which producers fill in.
+//! The highest timestamp of a segment's records.
 //!
-//! Uncompressed records are read at append. Decompressing the others would take longer than the rest of the append, so
-//! their timestamps are read later, at the latest when retention or a lookup needs them. Until then the values claimed
-//! by the headers are used.
+//! A leader corrects the header of each batch that it validates, and the append uses that header. Other headers are only
+//! what a producer has claimed: those of mirrored and restored batches, and of batches that an older release may have
+//! accepted. Their uncompressed records are read at append. Decompressing the others would take longer than the rest of
+//! the append, so their timestamps are read later, at the latest when retention or a lookup needs them. Until then the
+//! claims are used.
 //!
 //! So the maximum is computed lazily, behind a cursor:
 //!
@@ -11,7 +13,7 @@
 //!     `max`: exact          `max_claimed`: an estimate
 //! ```
 //!
-//! The cursor never skips a batch. After one compressed batch, uncompressed ones count as unread, too. The reason is
+//! The cursor never skips a batch. After one unread batch, all later ones count as unread, too. The reason is
 //! the index: each row holds the prefix maximum, the highest timestamp before it, which is exact only if all earlier
 //! records were read. A prefix maximum never falls, even if the timestamps are out of order, so rows can be searched by
 //! time.

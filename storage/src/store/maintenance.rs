@@ -206,7 +206,7 @@ impl Store {
         })
     }
 
-    /// Reads the timestamps of compressed records, which appends leave out.
+    /// Reads the timestamps of compressed batches that were appended with unchecked headers.
     pub fn compute_timestamps(&self) {
         let mut logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
         logs.retain(|log| !log.segments_lacking_timestamps().is_empty());

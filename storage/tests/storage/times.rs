@@ -15,7 +15,7 @@ use highwater_storage::disk::os::OsDisk;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::disk::{Disk, OpenMode};
 use highwater_storage::entry::{FrameKind, LogEntry};
-use highwater_storage::log::{Log, Snapshot};
+use highwater_storage::log::{HeaderTimestamps, Log, Snapshot};
 use highwater_storage::store::{Options, Store};
 
 /// Appends a batch with these timestamps whose header claims `claimed`.
@@ -90,6 +90,24 @@ fn timestamps_read_after_the_append_are_correct() {
     let known: Vec<_> = log.segments().iter().map(|segment| segment.max_timestamp.map(|newest| newest.0)).collect();
     assert_eq!(known, [Some(1_010), Some(2_010), Some(3_010)]);
     assert_right(&log, "worked out");
+}
+
+/// The header is wrong only to show that nobody reads the records.
+#[test]
+fn records_behind_a_checked_header_are_not_read() {
+    let (_disk, store, mut log) = fresh("t");
+    common::append_internal(&mut log, FrameKind::Noop, 1);
+    let (id, offset) = next(&log, 1);
+    let mut builder = BatchBuilder::new(Compression::Zstd);
+    builder.push(&Record::new(None, Some("value"), 500));
+    let mut frame = builder.build().unwrap();
+    stamp_max_timestamp(&mut frame, Timestamp(900));
+    stamp(&mut frame, offset, id.term);
+
+    log.append_with(&[LogEntry { id, frame: frame.freeze() }], HeaderTimestamps::Checked).unwrap();
+    store.compute_timestamps();
+
+    assert_eq!(ages(&log, i64::MAX), [Some(900)]);
 }
 
 /// Converts the indices to version 1, which has only the timestamps claimed by headers.

@@ -97,6 +97,17 @@ const fn stays(
     Accepted { key, versions: ALL, cases, path, kafka: says.0, ours: says.1, reason, words }
 }
 
+/// Both reject a batch, and only Highwater names the reason.
+const fn undecodable(cases: &'static str) -> Accepted {
+    let says = ("UnknownServerError", "InvalidRecord");
+    stays(Some(ApiKey::Produce), cases, "*error_code", says, Reason::Defect, UNDECODABLE)
+}
+
+/// Only Highwater rejects a malformed batch.
+const fn unchecked(cases: &'static str) -> Accepted {
+    stays(Some(ApiKey::Produce), cases, "*", ("*", "*"), Reason::Defect, UNCHECKED)
+}
+
 const ALL: RangeInclusive<i16> = i16::MIN..=i16::MAX;
 const EMPTY_COMMIT: &str = "A producer commits a transaction that contains no partitions, with EndTxn v5. Kafka \
     returns `INVALID_TXN_STATE`. Highwater accepts the commit, just as it accepts the abort of an empty transaction.";
@@ -122,10 +133,14 @@ const INSIDE: &str = "Kafka fails with an internal exception on some unusual req
     ShareAcknowledge with an unknown topic id<br>ShareFetch with an unknown acquire \
     mode<br>DescribeShareGroupOffsets with an unknown partition or an empty list of \
     partitions<br>AlterShareGroupOffsets with a negative partition number";
-const HEADER: &str = "Kafka parses every record of a produced batch. It returns `INVALID_RECORD` for a wrong \
-    record count or record length, and `UNKNOWN_SERVER_ERROR` for data that it cannot decompress. Highwater checks \
-    only the batch header and the CRC, so it accepts such a batch. Highwater parses the records only if a topic \
-    setting requires it, as compaction does.";
+const UNDECODABLE: &str = "Both brokers reject a batch with damaged compressed data, and a compressed batch whose \
+    records have wrong offsets. Kafka often returns `UNKNOWN_SERVER_ERROR`, after which a producer cannot tell whether \
+    the batch was written. Highwater returns `INVALID_RECORD`.";
+const UNCHECKED: &str = "Kafka stores two kinds of malformed records, which not all consumers can read: a compressed \
+    record whose length does not match its fields, and a key or value whose length is below -1. Highwater returns \
+    `INVALID_RECORD`.";
+const RENUMBERED: &str = "Both brokers accept an uncompressed batch whose records have wrong offsets. Kafka stores \
+    those offsets, so consumers may skip records or see an offset twice. Highwater corrects them.";
 const ELR: &str = "Kafka's Eligible Leader Replicas (ELR) feature sets a cluster-wide \
     `min.insync.replicas`, which DescribeConfigs reports as a dynamic default. Kafka also returns `INVALID_CONFIG` \
     if you set `min.insync.replicas` for a single broker. Highwater has no ELR. It reports the built-in default, and \
@@ -559,9 +574,18 @@ const ACCEPTED: &[Accepted] = &[
         Reason::Defect,
         INSIDE,
     ),
-    stays(Some(ApiKey::Produce), "contents/*-that-is-none", "responses[*]*", ("*", "*"), Reason::Design, HEADER),
-    stays(Some(ApiKey::Produce), "contents/count-*", "responses[*]*", ("*", "*"), Reason::Design, HEADER),
-    stays(Some(ApiKey::Produce), "contents/record-*", "responses[*]*", ("*", "*"), Reason::Design, HEADER),
+    undecodable("contents/*-that-is-none"),
+    undecodable("codecs/*"),
+    unchecked("codecs/*-record-length-too-*"),
+    unchecked("codecs/*-key-length-below-null"),
+    stays(
+        Some(ApiKey::Produce),
+        "codecs/none-offsets-*",
+        "stored",
+        ("*", "*offsets 0 1 2 until*"),
+        Reason::Defect,
+        RENUMBERED,
+    ),
     stays(
         Some(ApiKey::Produce),
         "contents/delete-horizon",

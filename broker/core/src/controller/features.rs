@@ -64,6 +64,9 @@ const SAFE_QUEUES_LEVEL: i16 = 17;
 /// The level from which on the controller counts the cluster's uptime, and waits for deletions are stored. Older
 /// releases would leave the uptime out of their snapshots.
 const UPTIME_LEVEL: i16 = 17;
+/// The level from which on followers rely on their leader to correct the timestamp in the header of each batch. Older
+/// releases would not look into compressed batches.
+const VALIDATED_BATCHES_LEVEL: i16 = 17;
 /// The newest level of this release.
 const HIGHEST_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
@@ -245,6 +248,11 @@ impl Image {
     /// Whether all brokers know start points.
     pub fn has_start_points(&self) -> bool {
         self.has_formats(START_POINTS_LEVEL)
+    }
+
+    /// Whether all brokers validate the records of every produced batch.
+    pub fn has_validated_batches(&self) -> bool {
+        self.has_formats(VALIDATED_BATCHES_LEVEL)
     }
 
     /// Whether all brokers know time marks.

@@ -320,6 +320,10 @@ impl Machine for DataMachine {
         expiry.into_iter().chain(self.verifications.deadline()).chain(self.queues.deadline()).min()
     }
 
+    fn validates_batches(&self) -> bool {
+        !self.is_restoring && !self.has_copies()
+    }
+
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
         let mut is_copy = self.is_restoring || self.has_copies();
         if planted!(CopiesHaveProducers) {

@@ -4,6 +4,8 @@ use highwater_core::machine::{Entry, Machine};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, is_batch, parse_trusted};
 use highwater_storage::error::StorageError;
+use highwater_storage::log::HeaderTimestamps;
+use raft::StateRole;
 use raft::eraftpb::{Entry as RaftEntry, EntryType};
 
 use crate::error::NodeError;
@@ -48,16 +50,28 @@ impl<M: Machine> Inner<M> {
 
     /// Appends these entries to the log, and folds those that were not held.
     fn append_and_fold(&mut self, run: &mut Vec<LogEntry>) -> Result<(), StorageError> {
-        if run.is_empty() {
-            return Ok(());
-        }
-        self.raft.mut_store().log.append(run)?;
+        let Some(first) = run.first() else { return Ok(()) };
+        let timestamps = self.header_timestamps(first.id.term);
+        self.raft.mut_store().log.append_with(run, timestamps)?;
         for entry in run.drain(..) {
             if entry.id.index > self.folded.index {
                 self.fold(&entry);
             }
         }
         Ok(())
+    }
+
+    /// Returns how reliable the headers of the next batches are, which the leader of `term` has accepted.
+    ///
+    /// Only the release of the current leader is known. A term never outlives its leader's process.
+    fn header_timestamps(&self, term: LeaderEpoch) -> HeaderTimestamps {
+        let is_current_term = u64::try_from(term.0) == Ok(self.raft.term());
+        let leader_validates = self.raft.role() == StateRole::Leader || self.cluster.image.has_validated_batches();
+        if is_current_term && leader_validates && self.machine.validates_batches() {
+            HeaderTimestamps::Checked
+        } else {
+            HeaderTimestamps::Claimed
+        }
     }
 
     /// Folds an entry into the machine.

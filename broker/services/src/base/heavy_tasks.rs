@@ -28,9 +28,22 @@ impl HeavyTasks {
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
+        self.run_with_window(party, bytes, 0, work).await
+    }
+
+    /// Like [`Self::run`], for work that also needs the window of a zstd frame. The window counts in the pool, so that
+    /// large ones take turns. The decoder reserves it as it fills.
+    pub async fn run_with_window<T: Send + 'static>(
+        &self,
+        party: Party,
+        bytes: usize,
+        window_bytes: usize,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
         // The thread comes first, so that work in the line holds no memory.
         let thread = self.threads.take(party, 1).await;
-        let memory = self.memory.take(party, bytes).await;
+        let mut memory = self.memory.take(party, bytes + window_bytes).await;
+        memory.set_filled(window_bytes);
 
         // The work goes on if its caller stops waiting, so it holds the permits itself.
         let task = tokio::task::spawn_blocking(move || {

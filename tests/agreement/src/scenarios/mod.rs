@@ -20,6 +20,7 @@ mod init_producer_id;
 mod list_config_resources;
 mod list_offsets;
 mod malformed;
+mod malformed_batches;
 mod metadata;
 mod offset_for_leader_epoch;
 mod produce;
@@ -87,6 +88,7 @@ fn all() -> Vec<Scenario> {
     all.extend(delete_topics::SCENARIOS);
     all.extend(produce::SCENARIOS);
     all.extend(records::SCENARIOS);
+    all.extend(malformed_batches::SCENARIOS);
     all.extend(fetch::SCENARIOS);
     all.extend(list_offsets::SCENARIOS);
     all.extend(offset_for_leader_epoch::SCENARIOS);

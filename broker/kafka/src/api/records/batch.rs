@@ -1,31 +1,25 @@
-//! Prepares a producer's batch for its replica: checks the records as the topic's settings require, and recompresses
-//! the batch if the topic has its own codec.
+//! Prepares a producer's batch for its replica: validates the records, corrects their offsets and the header's timestamp,
+//! and recompresses the batch if the topic has its own codec.
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::queue::MAX_HEADERS;
 use highwater_node::Clock;
-use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
-use highwater_protocol::queue::{DELIVER_AT, deliver_at};
 use highwater_protocol::records::batch::{
-    Batch, BatchHeader, HEADER_BYTES, RecordsError, stamp_create_time, stamp_max_timestamp, validate,
+    Batch, BatchHeader, HEADER_BYTES, RecordsError, stamp_create_time, stamp_max_timestamp,
 };
 use highwater_protocol::records::builder::recompress;
-use highwater_protocol::records::compression::{Compression, window_bytes};
-use highwater_protocol::records::outline::outlines_of;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::filter::renumbered;
 use highwater_protocol::records::stream::RecordStream;
-use highwater_protocol::records::timestamps::timestamp_range;
 
-use super::produce::ProduceError;
+use super::decompression_turn;
+use super::record_check::{BatchError, RecordCheck};
 
-/// Maximum number of bad records that a response lists: a few bytes may decompress to millions of records.
-const NAMED_RECORDS: usize = 100;
 /// Bytes that may be decompressed on a thread that serves sockets. This takes about a millisecond.
 pub(super) const INFLATED_HERE: usize = 1 << 20;
-
-/// Times of delivery below this one, in 2001, are meant as seconds, as a duration, or as the digits of a date.
-const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
+/// A compressed batch above this size hardly ever stays within [`INFLATED_HERE`].
+const COMPRESSED_HERE: usize = INFLATED_HERE / 4;
 
 /// How much work [`prepare`] may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,16 +52,10 @@ pub(super) fn prepare(
     work_limit: WorkLimit,
 ) -> Result<PreparedBatch, BatchError> {
     let producer_codec = header.compression()?;
-    if let Some(codec) = config.compression
-        && codec != producer_codec
-    {
-        if work_limit == WorkLimit::Small {
-            return Ok(PreparedBatch::Heavy(batch, header));
-        }
-        let whole = Batch { header, bytes: Bytes::from(batch) };
-        batch =
-            recompress(&whole, codec, config.level(codec), config.max_decompressed_bytes, config.max_message_bytes)?;
-        header = validate(&batch)?;
+    let new_codec = config.compression.filter(|codec| *codec != producer_codec);
+    let is_large = producer_codec != Compression::None && batch.len() > COMPRESSED_HERE;
+    if work_limit == WorkLimit::Small && (new_codec.is_some() || is_large) {
+        return Ok(PreparedBatch::Heavy(batch, header));
     }
 
     if !config.log_append_time && header.is_log_append_time() {
@@ -76,127 +64,51 @@ pub(super) fn prepare(
         header = BatchHeader::decode(&batch)?;
     }
 
+    // Validation holds one block at a time, so the topic's limit applies only if the node does more with the records.
+    let needs_records = new_codec.is_some() || config.compacts() || config.delays_delivery;
+    let topic_limit = if needs_records { config.max_decompressed_bytes } else { usize::MAX };
     let limit = match work_limit {
-        WorkLimit::Small => config.max_decompressed_bytes.min(INFLATED_HERE),
-        WorkLimit::Unlimited => config.max_decompressed_bytes,
+        WorkLimit::Small if producer_codec != Compression::None => topic_limit.min(INFLATED_HERE),
+        WorkLimit::Small | WorkLimit::Unlimited => topic_limit,
     };
-    let checked = check_delays(&batch, &header, config, clock, limit)
-        .and_then(|()| check_records(&batch, &header, config, clock, limit));
-    let RecordCheck { newest, bad_times } = match checked {
-        Ok(check) => check,
-        Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < config.max_decompressed_bytes => {
+    let check = match check_records(&batch, &header, config, clock, limit) {
+        Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < topic_limit => {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
-        Err(error) => return Err(error),
+        checked => checked?,
     };
 
-    if let Some(newest) = newest
-        && newest != header.max_timestamp
-    {
-        stamp_max_timestamp(&mut batch, Timestamp(newest));
+    // The size of the records was checked above, and correct offsets may add a few bytes to it.
+    if check.has_wrong_offsets {
+        if work_limit == WorkLimit::Small {
+            return Ok(PreparedBatch::Heavy(batch, header));
+        }
+        batch = renumbered(&Batch { header, bytes: batch.freeze() }, usize::MAX)?;
         header = BatchHeader::decode(&batch)?;
     }
-    Ok(PreparedBatch::Ready { batch, header, bad_times })
+    if let Some(codec) = new_codec {
+        let whole = Batch { header, bytes: batch.freeze() };
+        batch = recompress(&whole, codec, config.level(codec), usize::MAX, config.max_message_bytes)?;
+        header = BatchHeader::decode(&batch)?;
+    }
+    if !config.log_append_time && check.newest != header.max_timestamp {
+        stamp_max_timestamp(&mut batch, Timestamp(check.newest));
+        header = BatchHeader::decode(&batch)?;
+    }
+    Ok(PreparedBatch::Ready { batch, header, bad_times: check.bad_times })
 }
 
-/// Returns how much memory [`prepare`] may need. The size of zstd's tables depends on the level.
-pub(super) fn memory_needed(config: &TopicConfig, batch: &[u8]) -> usize {
-    let work_bytes = match config.compression {
+/// Returns how much memory [`prepare`] may need, beside the window of a zstd frame. The size of zstd's tables depends on
+/// the level.
+pub(super) fn memory_needed(config: &TopicConfig) -> usize {
+    match config.compression {
         Some(Compression::Zstd) if config.zstd_level > 12 => 160 << 20,
         Some(_) => 48 << 20,
         None => 16 << 20,
-    };
-    work_bytes + window_bytes(batch)
-}
-
-/// Why a batch is rejected.
-pub(super) enum BatchError {
-    /// The batch is invalid.
-    Records(RecordsError),
-    /// Positions of records without a key, in a compacted topic.
-    Keyless(Vec<i32>),
-    /// The position of a record whose time of delivery cannot be kept, and why.
-    Undeliverable(i32, String),
-}
-
-impl From<RecordsError> for BatchError {
-    fn from(error: RecordsError) -> Self {
-        Self::Records(error)
     }
 }
 
-impl BatchError {
-    pub(super) fn into_produce_error(self, log_start: i64) -> ProduceError {
-        match self {
-            Self::Records(error) => ProduceError::from_records_error(&error, log_start),
-            Self::Keyless(records) => {
-                let first = records.first().copied().unwrap_or_default();
-                let message = format!("record {first} has no key, and the topic is compacted");
-                ProduceError { code: ErrorCode::InvalidRecord, message, records, log_start }
-            }
-            Self::Undeliverable(record, reason) => {
-                let message = format!("the header {DELIVER_AT} of record {record} {reason}");
-                ProduceError { code: ErrorCode::InvalidRecord, message, records: vec![record], log_start }
-            }
-        }
-    }
-}
-
-/// Checks the times at which records are due, if the topic delays records.
-fn check_delays(
-    batch: &[u8],
-    header: &BatchHeader,
-    config: &TopicConfig,
-    clock: Clock,
-    limit: usize,
-) -> Result<(), BatchError> {
-    if !config.delays_delivery {
-        return Ok(());
-    }
-    let wall = clock.wall;
-    let payload = batch.get(HEADER_BYTES..).unwrap_or_default();
-    let mut stream = RecordStream::new(header, payload, limit)?.with_header_limit(MAX_HEADERS);
-    for position in 0.. {
-        let Some(record) = stream.advance()? else { break };
-        let reason = match deliver_at(stream.summary(|_| ())?.deliver_at.as_slice()) {
-            Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
-            Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {
-                format!("is {due}, which is not in ms since 1970: now is {}", wall.0)
-            }
-            Ok(Some(due)) if is_due_too_late(config, clock, record.timestamp, due) => {
-                format!(
-                    "is {due}, which is beyond nine tenths of retention.ms={}: choose an earlier time, or raise that",
-                    config.retention_ms
-                )
-            }
-            Ok(_) => continue,
-        };
-        return Err(BatchError::Undeliverable(position, reason));
-    }
-    Ok(())
-}
-
-/// Whether a record with this timestamp would be due too close to the end of its retention, or after it.
-fn is_due_too_late(config: &TopicConfig, clock: Clock, timestamp: i64, due: i64) -> bool {
-    if config.retention_ms < 0 || due <= clock.earliest().0 {
-        return false;
-    }
-
-    // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
-    let written = if config.log_append_time || timestamp < 0 { clock.wall.0 } else { timestamp };
-    due.saturating_sub(written) > config.retention_ms / 10 * 9
-}
-
-/// Result of checking a batch's records.
-#[derive(Default)]
-struct RecordCheck {
-    /// The highest timestamp, if the records were read.
-    newest: Option<i64>,
-    bad_times: Vec<i32>,
-}
-
-/// Checks the records as far as the topic's settings require it. If the topic does not limit timestamps, the header of
-/// a compressed batch is trusted, unless its timestamps are impossible.
+/// Checks the records of a batch, and counts the work in the turn of this thread.
 fn check_records(
     batch: &[u8],
     header: &BatchHeader,
@@ -204,53 +116,19 @@ fn check_records(
     clock: Clock,
     limit: usize,
 ) -> Result<RecordCheck, BatchError> {
-    // While clocks disagree, a timestamp has to be wrong by all of them.
-    let is_early = |timestamp: i64| clock.earliest().0.saturating_sub(timestamp) > config.timestamp_before_max_ms;
-    let is_late = |timestamp: i64| timestamp.saturating_sub(clock.wall.0) > config.timestamp_after_max_ms;
-
-    let mut newest = None;
-    let may_have_bad_times = if config.log_append_time {
-        false
-    } else if header.compression()? == Compression::None {
-        let times = timestamp_range(batch, config.max_decompressed_bytes)?;
-        newest = Some(times.newest);
-        times.oldest != i64::MAX && (is_early(times.oldest) || is_late(times.newest))
-    } else {
-        config.limits_timestamps() || header.max_timestamp < header.base_timestamp || is_late(header.max_timestamp)
-    };
-    if !may_have_bad_times && !config.compacts() {
-        return Ok(RecordCheck { newest, bad_times: Vec::new() });
-    }
-
-    let mut position = 0;
-    let mut highest = -1;
-    let mut keyless = Vec::new();
-    let mut bad_times = Vec::new();
-    outlines_of(header, batch.get(HEADER_BYTES..).unwrap_or_default(), limit, |record| {
-        highest = highest.max(record.timestamp);
-        // -1 means that the record has no timestamp.
-        let is_bad_time = record.timestamp != -1 && (is_early(record.timestamp) || is_late(record.timestamp));
-        if !config.log_append_time && is_bad_time && bad_times.len() < NAMED_RECORDS {
-            bad_times.push(position);
-        }
-        if config.compacts() && !record.has_key && keyless.len() < NAMED_RECORDS {
-            keyless.push(position);
-        }
-        position += 1;
-        true
-    })?;
-
-    if !keyless.is_empty() {
-        return Err(BatchError::Keyless(keyless));
-    }
-    Ok(RecordCheck { newest: (!config.log_append_time).then_some(highest), bad_times })
+    let payload = batch.get(HEADER_BYTES..).unwrap_or_default();
+    let mut stream = RecordCheck::strict(RecordStream::new(header, payload, limit)?, config);
+    let checked = RecordCheck::of(&mut stream, header, config, clock);
+    // A codec may have decompressed megabytes beyond the record that failed.
+    decompression_turn::count(if checked.is_ok() { stream.decompressed_bytes() } else { INFLATED_HERE });
+    checked
 }
 
 #[cfg(test)]
 mod tests {
     use highwater_core::config::Settings;
     use highwater_core::config::describe::BrokerSettings;
-    use highwater_protocol::records::batch::verify_crc;
+    use highwater_protocol::records::batch::{validate, verify_crc};
     use highwater_protocol::records::builder::BatchBuilder;
     use highwater_protocol::records::record::Record;
 

@@ -20,7 +20,7 @@ use highwater_protocol::message::produce_response::{
 };
 use highwater_protocol::message::{ProduceRequest, ProduceResponse};
 use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
-use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::compression::{Compression, window_bytes};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::{ByTopic, by_topic};
 use highwater_services::base::traffic::{Direction, Volume};
@@ -32,10 +32,11 @@ use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::batch::{BatchError, PreparedBatch, WorkLimit, memory_needed, prepare};
+use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
 use super::commit_deadline::CommitDeadline;
-use super::disk_limit;
+use super::record_check::BatchError;
 use super::schemas::{Validator, passes_at_once};
+use super::{decompression_turn, disk_limit};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::api::request::errors::{NO_TRANSACTIONS, replica_error_code};
@@ -82,6 +83,8 @@ enum AppendRecords {
     DiskFull(String),
     /// The node lacks the memory to check the batch now. Contains the error message.
     NoMemory(String),
+    /// The records are not checked yet, because other connections of this thread come first.
+    Deferred(BytesMut, BatchHeader),
     Batch(PreparedBatch),
 }
 
@@ -122,7 +125,7 @@ fn has_slow_work(parts: &ByTopic<Result<PartitionAppend, ProduceError>>) -> bool
     for (_, _, partitions) in parts {
         for (_, part) in partitions {
             if let Ok(append) = part
-                && (append.heavy_memory().is_some()
+                && (append.is_unprepared()
                     || append.unvalidated.is_some()
                     || append.reservations.is_none()
                     || append.replica.has_backlog())
@@ -143,15 +146,8 @@ async fn submit_heavy(
     // Each batch is a turn of its own, so that a request with many holds up nobody.
     for (_, _, partitions) in &mut parts {
         for (index, mut part) in std::mem::take(partitions) {
-            if let Ok(append) = &part
-                && let Some(bytes) = append.heavy_memory()
-            {
-                let party = context.party(&append.replica.key().topic);
-                let clock = context.shell.clock();
-                let config = submission.options.config(&append.replica);
-                let finished = context.shell.heavy.run(party, bytes, move || part?.finish_heavy(&config, clock)).await;
-                // A panic there closes the connection, as it does on this thread.
-                part = finished.expect("preparing the records must not panic");
+            if let Ok(append) = part {
+                part = finish_preparation(&context, &submission.options, append).await;
             }
             partitions.push((index, part));
         }
@@ -189,6 +185,29 @@ async fn submit_heavy(
     let answer = submit(&context, parts, &submission, &mut actions);
     actions.run(&context.shell.notifiers);
     answer
+}
+
+/// Prepares a batch that was deferred, or that needs another thread.
+async fn finish_preparation(
+    context: &RequestContext,
+    options: &ProduceOptions,
+    mut append: PartitionAppend,
+) -> Result<PartitionAppend, ProduceError> {
+    let config = options.config(&append.replica);
+    if matches!(append.records, AppendRecords::Deferred(..)) {
+        decompression_turn::wait().await;
+        append = append.prepare(&config, context.shell.clock(), WorkLimit::Small)?;
+    }
+
+    let AppendRecords::Batch(PreparedBatch::Heavy(batch, _)) = &append.records else { return Ok(append) };
+    let party = context.party(&append.replica.key().topic);
+    let clock = context.shell.clock();
+    let work_bytes = memory_needed(&config);
+    let window_bytes = window_bytes(batch);
+    let work = move || append.prepare(&config, clock, WorkLimit::Unlimited);
+    let prepared = context.shell.heavy.run_with_window(party, work_bytes, window_bytes, work).await;
+    // A panic there closes the connection, as it does on this thread.
+    prepared.expect("preparing the records must not panic")
 }
 
 /// Waits until the earlier records of a partition have left for a majority of its replicas.
@@ -242,7 +261,9 @@ fn submit(
                 has_dead_letters: submission.options.has_dead_letters,
                 transaction,
             },
-            AppendRecords::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
+            AppendRecords::Deferred(..) | AppendRecords::Batch(PreparedBatch::Heavy(..)) => {
+                unreachable!("slow work is finished before submitting")
+            }
         };
 
         let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
@@ -493,57 +514,55 @@ fn prepare_partition(
     if let Some(message) = config.too_large(header.total_bytes()) {
         return Err(ProduceError::plain(ErrorCode::MessageTooLarge, message));
     }
-    let prepared = prepare(batch, header, &config, options.clock, WorkLimit::Small);
-    let batch = prepared.map_err(|error| error.into_produce_error(log_start))?;
+    let records = if header.compression() != Ok(Compression::None) && decompression_turn::is_over() {
+        AppendRecords::Deferred(batch, header)
+    } else {
+        AppendRecords::prepared(prepare(batch, header, &config, options.clock, WorkLimit::Small), log_start)?
+    };
+    let ready = match &records {
+        AppendRecords::Batch(PreparedBatch::Ready { batch, header, .. }) => Some((header, &batch[..])),
+        _ => None,
+    };
 
     let mut unvalidated = None;
     if config.schemas.validates() {
         let topic = rights.image.topic_by_id(replica.key().topic_id).map_or(target.name, |topic| &topic.name);
-        let passes = match &batch {
-            PreparedBatch::Ready { batch, header, .. } => passes_at_once(shell, topic, &config, (header, batch)),
-            PreparedBatch::Heavy(..) => false,
-        };
-        if !passes {
+        if !ready.is_some_and(|batch| passes_at_once(shell, topic, &config, batch)) {
             unvalidated = Some(topic.into());
         }
     }
 
-    let reservations = match &batch {
+    let reservations = match ready {
         _ if config.disk_limits.is_empty() => Some(Vec::new()),
-        PreparedBatch::Ready { batch, .. } => {
-            DiskClaim::new(rights.image, replica.key(), &config, batch.len()).reserve_at_once(shell)
-        }
-        // Its size is known only after it is compressed again.
-        PreparedBatch::Heavy(..) => None,
+        Some((_, batch)) => DiskClaim::new(rights.image, replica.key(), &config, batch.len()).reserve_at_once(shell),
+        // Its size is known only after it is prepared.
+        None => None,
     };
 
-    Ok(PartitionAppend {
-        replica,
-        transaction,
-        log_start,
-        records: AppendRecords::Batch(batch),
-        unvalidated,
-        objection: None,
-        reservations,
-    })
+    Ok(PartitionAppend { replica, transaction, log_start, records, unvalidated, objection: None, reservations })
+}
+
+impl AppendRecords {
+    /// Takes the result of a preparation. A lack of memory says nothing about the batch.
+    fn prepared(result: Result<PreparedBatch, BatchError>, log_start: i64) -> Result<Self, ProduceError> {
+        match result {
+            Ok(prepared) => Ok(Self::Batch(prepared)),
+            Err(BatchError::Records(RecordsError::NoMemory(message))) => Ok(Self::NoMemory(message)),
+            Err(error) => Err(error.into_produce_error(log_start)),
+        }
+    }
 }
 
 impl PartitionAppend {
-    /// Returns how much memory is needed to finish a slow preparation, if there is one.
-    fn heavy_memory(&self) -> Option<usize> {
-        let AppendRecords::Batch(PreparedBatch::Heavy(batch, _)) = &self.records else { return None };
-        Some(memory_needed(&self.replica.config(), batch))
+    fn is_unprepared(&self) -> bool {
+        matches!(self.records, AppendRecords::Deferred(..) | AppendRecords::Batch(PreparedBatch::Heavy(..)))
     }
 
-    /// Finishes a slow preparation. May take seconds.
-    fn finish_heavy(self, config: &TopicConfig, clock: Clock) -> Result<Self, ProduceError> {
+    /// Prepares its records, if that is still to be done. Without a limit, that may take seconds.
+    fn prepare(self, config: &TopicConfig, clock: Clock, work_limit: WorkLimit) -> Result<Self, ProduceError> {
         let records = match self.records {
-            AppendRecords::Batch(PreparedBatch::Heavy(batch, header)) => {
-                match prepare(batch, header, config, clock, WorkLimit::Unlimited) {
-                    Ok(prepared) => AppendRecords::Batch(prepared),
-                    Err(BatchError::Records(RecordsError::NoMemory(message))) => AppendRecords::NoMemory(message),
-                    Err(error) => return Err(error.into_produce_error(self.log_start)),
-                }
+            AppendRecords::Deferred(batch, header) | AppendRecords::Batch(PreparedBatch::Heavy(batch, header)) => {
+                AppendRecords::prepared(prepare(batch, header, config, clock, work_limit), self.log_start)?
             }
             done => done,
         };
@@ -641,11 +660,11 @@ impl ProduceError {
 
     pub(super) fn from_records_error(error: &RecordsError, log_start: i64) -> Self {
         let (code, tells_log_start) = match error {
-            RecordsError::BadCrc { .. }
-            | RecordsError::BadLength(_)
-            | RecordsError::BadMagic(_)
-            | RecordsError::Decompression(_)
-            | RecordsError::BadRecord { .. } => (ErrorCode::CorruptMessage, false),
+            RecordsError::BadCrc { .. } | RecordsError::BadLength(_) | RecordsError::BadMagic(_) => {
+                (ErrorCode::CorruptMessage, false)
+            }
+            // The CRC is right, so a retry would fail too. Clients retry after CORRUPT_MESSAGE.
+            RecordsError::Decompression(_) | RecordsError::BadRecord { .. } => (ErrorCode::InvalidRecord, false),
             RecordsError::OldMagic(_) | RecordsError::NotOneBatch(_) | RecordsError::Truncated { .. } => {
                 (ErrorCode::InvalidRecord, false)
             }

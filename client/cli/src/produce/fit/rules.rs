@@ -152,9 +152,7 @@ impl TopicRules {
                 return too_large(bytes, "max.message.bytes", self.max_bytes);
             }
         }
-        let is_read = self.reads_records()
-            || self.before_max_ms < i64::MAX
-            || self.compression.is_some_and(|own| own != compression);
+        let is_read = self.reads_records() || self.compression.is_some_and(|own| own != compression);
         let bytes = batch_bytes(record, Compression::None)? - HEADER_BYTES;
         if is_read && compression != Compression::None && bytes > self.max_decompressed_bytes {
             return too_large(bytes, "max.decompressed.message.bytes", self.max_decompressed_bytes);
