@@ -153,7 +153,9 @@ impl Batches {
             }
             Err(error) => error.to_string(),
         };
-        Err(Error::new(Kind::Corrupt, format!("{}-{}: cannot read offset {offset}: {why}", self.topic, self.partition)))
+        let Self { topic, partition, .. } = self;
+        let message = format!("{topic}-{partition}: cannot read offset {offset}: {why}. To skip it, reject the record");
+        Err(Error::new(Kind::Corrupt, message))
     }
 
     /// Opens the next batch, unless it ends before `offset`.

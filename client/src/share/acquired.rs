@@ -5,7 +5,8 @@
 //! has to acknowledge it by itself.
 //!
 //! Calling such an offset a gap is final, and would lose a record that the response has only cut off or damaged. So
-//! decoding stops at the first bad batch, and all locked offsets from there on are released for another delivery.
+//! the locked offsets of an unreadable batch are released for another delivery. After a wrong CRC, decoding stops, and
+//! all later ones are released too.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -48,18 +49,10 @@ pub(super) fn decode(
     let mut set = data.records.as_ref().and_then(|records| records.bytes()).cloned().unwrap_or_default();
     // The offset after the last intact batch.
     let mut read_to = 0;
+    let mut unreadable = Vec::new();
     while set.len() >= HEADER_BYTES {
-        let opened = Batch::split_off(&mut set).and_then(|batch| {
-            verify_crc(&batch.bytes)?;
-            let next = batch.header.next_offset().0;
-            if batch.header.is_control() {
-                return Ok((next, None));
-            }
-            let records = ConsumerBatch::open((topic, partition.1), &batch, read_to, limit, buffers)?;
-            Ok((next, Some(records)))
-        });
-        let (next, batch) = match opened {
-            Ok(opened) => opened,
+        let batch = match Batch::split_off(&mut set).and_then(|batch| verify_crc(&batch.bytes).map(|()| batch)) {
+            Ok(batch) => batch,
             Err(RecordsError::Truncated { .. }) => break,
             Err(error) => {
                 let message = format!("a batch of {topic}-{} cannot be read, and is released: {error}", partition.1);
@@ -67,8 +60,22 @@ pub(super) fn decode(
                 break;
             }
         };
-        read_to = read_to.max(next);
-        for record in batch.iter().flatten() {
+        let first_unread = read_to;
+        read_to = read_to.max(batch.header.next_offset().0);
+        if batch.header.is_control() {
+            continue;
+        }
+
+        let batch = match ConsumerBatch::open((topic, partition.1), &batch, first_unread, limit, buffers) {
+            Ok(batch) => batch,
+            Err(error) => {
+                let offsets = batch.header.base_offset..=read_to - 1;
+                acquired.error.get_or_insert_with(|| unreadable_batch(topic, partition.1, &offsets, &error));
+                unreadable.push(offsets);
+                continue;
+            }
+        };
+        for record in &batch {
             let Some(range) = range_of(&ranges, record.offset) else { continue };
             let delivery_count = range.delivery_count.unsigned_abs();
             let offset = record.offset;
@@ -77,15 +84,37 @@ pub(super) fn decode(
     }
 
     acquired.records.sort_by_key(|record| record.offset);
+    unreadable.push(read_to..=i64::MAX);
     for missing in missing_offsets(&ranges, &acquired.records) {
-        let (first, last) = missing.into_inner();
-        let parts = [
-            (first..=last.min(read_to - 1), AcknowledgeType::Gap),
-            (first.max(read_to)..=last, AcknowledgeType::Release),
-        ];
-        acquired.without_record.extend(parts.into_iter().filter(|(offsets, _)| !offsets.is_empty()));
+        acquired.without_record.extend(gaps_and_releases(missing, &unreadable));
     }
     acquired
+}
+
+fn unreadable_batch(topic: &str, partition: i32, offsets: &RangeInclusive<i64>, error: &RecordsError) -> Error {
+    let first = offsets.start();
+    let last = offsets.end();
+    let message = format!(
+        "{topic}-{partition}: cannot read offsets {first} to {last}: {error}. To skip them, keep reading: they are \
+         released, and the queue gives up on them after their last attempt"
+    );
+    Error::new(Kind::Corrupt, message)
+}
+
+/// Splits offsets without a record: those within `unreadable`, which is in order, are released, and the others are gaps.
+fn gaps_and_releases(
+    missing: RangeInclusive<i64>,
+    unreadable: &[RangeInclusive<i64>],
+) -> Vec<(RangeInclusive<i64>, AcknowledgeType)> {
+    let (mut next, last) = missing.into_inner();
+    let mut parts = Vec::new();
+    for offsets in unreadable {
+        parts.push((next..=last.min(offsets.start().saturating_sub(1)), AcknowledgeType::Gap));
+        parts.push((next.max(*offsets.start())..=last.min(*offsets.end()), AcknowledgeType::Release));
+        next = next.max(offsets.end().saturating_add(1));
+    }
+    parts.retain(|(offsets, _)| !offsets.is_empty());
+    parts
 }
 
 fn range_of(ranges: &[AcquiredRecords], offset: i64) -> Option<&AcquiredRecords> {
@@ -114,7 +143,7 @@ mod tests {
     use AcknowledgeType::{Gap, Release};
     use bytes::BytesMut;
     use highwater_protocol::ids::{LeaderEpoch, Offset};
-    use highwater_protocol::records::batch::stamp;
+    use highwater_protocol::records::batch::{stamp, stamp_crc};
     use highwater_protocol::records::builder::BatchBuilder;
     use highwater_protocol::records::compression::Compression;
     use highwater_protocol::records::record::Record;
@@ -157,6 +186,21 @@ mod tests {
         let acquired = decoded(batches(&[0, 10]), &[(1, 1, 3), (2, 10, 1)]);
         assert_eq!(deliveries(&acquired), [(1, 3), (2, 1), (10, 1)]);
         assert_eq!(acquired.without_record, [(3..=9, Gap)]);
+    }
+
+    /// The good records after a malformed batch were released with it, and used up their attempts.
+    #[test]
+    fn only_the_offsets_of_a_malformed_batch_are_released() {
+        let mut malformed = batches(&[5]);
+        malformed[HEADER_BYTES..].fill(0);
+        stamp_crc(&mut malformed);
+        let set = [batches(&[0]), malformed, batches(&[9])].concat();
+
+        let acquired = decoded(set[..].into(), &[(2, 9, 1)]);
+
+        assert_eq!(deliveries(&acquired), [(2, 1), (9, 1)]);
+        assert_eq!(acquired.without_record, [(3..=4, Gap), (5..=7, Release), (8..=8, Gap)]);
+        assert!(acquired.error.expect("an error").to_string().contains("t-0: cannot read offsets 5 to 7"));
     }
 
     #[test]

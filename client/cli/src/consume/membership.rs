@@ -288,6 +288,10 @@ impl GroupReader {
         match polled {
             Ok(records) => self.print(records).await,
             Err(error) if consumer.is_ended() => Err(error.into()),
+            // The end of that partition will never be reached.
+            Err(error) if self.backlog.is_some() && error.kind() == highwater_client::Kind::Corrupt => {
+                Err(error.into())
+            }
             // The member stays in its group. If it starts over in a new topic, old receipts must not count there.
             Err(error) => {
                 eprintln!("highwater: {error}");

@@ -232,7 +232,14 @@ impl Worker {
         let mut idle_since = Instant::now();
         while self.limits.records > 0 {
             let (max_records, wait) = self.limits.next_poll();
-            let records = self.consumer.poll(max_records, wait).await?;
+            let records = match self.consumer.poll(max_records, wait).await {
+                // The queue goes on past a batch that cannot be read.
+                Err(error) if error.kind() == highwater_client::Kind::Corrupt => {
+                    eprintln!("highwater: {error}");
+                    Vec::new()
+                }
+                polled => polled?,
+            };
             if !records.is_empty() {
                 let printed = self.print(&records).await;
                 let drained = self.drain().await;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use highwater_protocol::records::batch::{Batch, RecordsError, verify_crc};
+use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verify_crc};
 
 use super::PartitionFetch;
 use crate::buffers::Buffers;
@@ -21,7 +21,7 @@ pub(super) struct Undecoded {
 }
 
 /// Takes batches until they fill `room`, and checks their records from the position on. Returns them with the offset after
-/// the last batch and that batch's epoch.
+/// the last batch and that batch's epoch. A bad batch is an error only once all records before it were taken.
 pub(super) fn decode_records(
     Undecoded { requested, set, aborted, .. }: &mut Undecoded,
     mut room: usize,
@@ -43,16 +43,24 @@ pub(super) fn decode_records(
             Err(error) => return Err(corrupt(error)),
         };
         verify_crc(&batch.bytes).map_err(corrupt)?;
-        next = next.max(batch.header.next_offset().0);
-        leader_epoch = batch.header.leader_epoch;
-        if aborted.skips(&batch) {
-            continue;
-        }
+        let header = batch.header;
 
         // The first batch may start before the position.
         let partition = (&requested.topic, requested.partition);
-        let batch = ConsumerBatch::open(partition, &batch, requested.position, limit, buffers).map_err(corrupt)?;
-        if !batch.is_empty() {
+        let open = || ConsumerBatch::open(partition, &batch, requested.position, limit, buffers);
+        let batch = match (!aborted.skips(&batch)).then(open).transpose() {
+            Ok(batch) => batch,
+            // The next fetch begins with this batch.
+            Err(_) if next > requested.position => {
+                set.clear();
+                break;
+            }
+            Err(error) => return Err(unreadable_batch(requested, &header, &error)),
+        };
+
+        next = next.max(header.next_offset().0);
+        leader_epoch = header.leader_epoch;
+        if let Some(batch) = batch.filter(|batch| !batch.is_empty()) {
             room = room.saturating_sub(batch.memory_bytes());
             batches.push_back(batch);
         }
@@ -63,6 +71,20 @@ pub(super) fn decode_records(
 fn corrupt_records(requested: &PartitionFetch, error: RecordsError) -> Error {
     let PartitionFetch { topic, partition, position, .. } = requested;
     Error::new(Kind::Corrupt, format!("{topic}-{partition} from offset {position} on: {error}"))
+}
+
+/// Returns the error for a batch that arrived intact, so that another fetch would not help.
+fn unreadable_batch(requested: &PartitionFetch, header: &BatchHeader, error: &RecordsError) -> Error {
+    let PartitionFetch { topic, partition, .. } = requested;
+    let first = header.base_offset;
+    let next = header.next_offset().0;
+    let last = next - 1;
+    let message = format!(
+        "{topic}-{partition}: cannot read offsets {first} to {last}: {error}. To skip them, seek to offset {next}, as \
+         with `highwater consume {topic} --partitions {partition} --offset {next}`. For a group, stop its members and \
+         run `highwater group reset GROUP --topic {topic} --partitions {partition} --to {next}`"
+    );
+    Error::new(Kind::Corrupt, message)
 }
 
 #[cfg(test)]

@@ -164,9 +164,10 @@ impl<'a> Scan<'a> {
         let partition = self.partition;
         let first = offsets.start;
         let last = offsets.end - 1;
-        HttpError::new(
-            ErrorCode::CorruptMessage,
-            format!("{partition}: cannot read offsets {first} to {last}: {error}"),
-        )
+        let next = offsets.end;
+        let message = format!(
+            "{partition}: cannot read offsets {first} to {last}: {error}. To skip them, continue with from={next}"
+        );
+        HttpError::new(ErrorCode::CorruptMessage, message)
     }
 }
