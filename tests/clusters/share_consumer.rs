@@ -25,7 +25,7 @@ async fn every_record_is_finished_although_a_leader_and_the_coordinator_are_kill
     for partition in (0..3).cycle().take(RECORDS) {
         drop(producer.enqueue(Record::new("jobs").partition(partition).value("job")).await.expect("there is room"));
     }
-    producer.close().await;
+    producer.close().await.expect("all are written");
 
     // With three leaders and a limit of one, the leaders take turns.
     let mut consumer = client.share_consumer("workers").topic("jobs").build().await.expect("joins");

@@ -130,7 +130,7 @@ async fn every_codec_and_every_acks_bring_records_as_they_were() {
                 assert_eq!(headers, [(&b"h"[..], Some(&b"1"[..])), (b"h", Some(b"\xff")), (b"n", None)]);
                 assert_eq!(record.compression, codec);
             }
-            producer.close().await;
+            producer.close().await.expect("all are written");
         }
     }
     fixture.assert_no_warning();
@@ -172,7 +172,7 @@ async fn endless_durations_are_cut() {
     let delivery = within("room", producer.enqueue(Record::new("t").value("a"))).await.expect("there is room");
     within("a flush", producer.flush()).await;
     within("a delivery", delivery).await.expect("is written");
-    within("closing", producer.close()).await;
+    within("closing", producer.close()).await.expect("all are written");
     let consumer = client.consumer().topic("t").start_from(StartFrom::Earliest);
     let mut consumer = consumer.build().await.expect("builds");
     assert_eq!(texts(&within("a poll", consumer.poll(1, ENDLESS)).await.expect("no error")), ["a"]);
@@ -212,7 +212,7 @@ async fn what_waits_is_bounded_and_makes_the_sender_wait() {
         let delivery = within("room", producer.enqueue(record())).await.expect("room comes without a flush");
         drop(delivery);
     }
-    within("the end", producer.close()).await;
+    within("the end", producer.close()).await.expect("all are written");
     assert_eq!(ends(&fixture.client, "t", 1).await, [i64::try_from(count + 200).expect("small")]);
 }
 
@@ -295,7 +295,7 @@ async fn closing_sends_what_is_left_and_ends_the_clones() {
         for _ in 0..100 {
             deliveries.push(producer.enqueue(Record::new("t").value("v")).await.expect("there is room"));
         }
-        within("closing", producer.close()).await;
+        within("closing", producer.close()).await.expect("all are written");
         for delivery in deliveries {
             delivery.await.expect("was written before close returned");
         }
@@ -671,7 +671,7 @@ async fn killing_the_broker_neither_loses_nor_doubles_nor_reorders() {
         let meta = within("a delivery", delivery).await.expect("is written in the end");
         told[usize::try_from(meta.partition).expect("small")].push((meta.offset, number.to_string()));
     }
-    within("closing", producer.close()).await;
+    within("closing", producer.close()).await.expect("all are written");
     let expected = RECORDS / i64::from(PARTITIONS);
     assert_eq!(ends(&fixture.client, "t", PARTITIONS).await, [expected; 3], "nothing is lost, nothing is there twice");
     let mut found = vec![Vec::new(); 3];
@@ -711,5 +711,7 @@ async fn a_record_that_nobody_takes_fails_in_time() {
     let error = within("an error", producer.send(Record::new("t").value("b"))).await.expect_err("nobody is there");
     assert_eq!(error.kind(), Kind::TimedOut);
     assert!(error.to_string().contains("t-0") && error.to_string().contains("500ms"), "{error}");
-    within("closing", producer.close()).await;
+    // A program that dropped its deliveries and called `close` never learned that records were lost.
+    let error = within("closing", producer.close()).await.expect_err("a record has failed");
+    assert!(error.to_string().contains("no acknowledgement for 1 record"), "{error}");
 }

@@ -79,7 +79,7 @@ impl ProxiedTopics {
         for number in numbers {
             drop(producer.enqueue(record(INPUT, number)).await.expect("is accepted"));
         }
-        producer.close().await;
+        producer.close().await.expect("all are written");
     }
 
     async fn output_ends(&self, isolation: Isolation) -> Vec<i64> {

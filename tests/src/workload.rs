@@ -226,7 +226,8 @@ impl Shared {
     async fn produce(self: Arc<Self>, client: u32) {
         let producer = self.client().await.producer().build();
         join_all((0..PARTITIONS).map(|index| self.produce_to(&producer, client, index))).await;
-        producer.close().await;
+        // Each delivery has reported its own result.
+        drop(producer.close().await);
     }
 
     async fn produce_to(&self, producer: &Producer, client: u32, index: u32) {

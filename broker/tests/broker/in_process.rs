@@ -61,7 +61,7 @@ async fn borrowed_records_are_written_read_counted_and_committed() {
                 RecordRef::new("").key("42").value(&value).headers(&headers).timestamp(1_700_000_000_000 + offset);
             deliveries.push(within(producer.enqueue_ref(record)).await.expect("is accepted"));
         }
-        within(producer.close()).await;
+        within(producer.close()).await.expect("all are written");
         for delivery in deliveries {
             assert_eq!(delivery.await.expect("is written").offset, offset);
             offset += 1;
@@ -115,6 +115,6 @@ async fn hooks_see_the_failure_of_a_dropped_delivery_although_one_of_them_panics
     let producer = client.expect("connects").producer().compression(Compression::None).build();
     drop(producer.enqueue_ref(RecordRef::new("orders").value(&[7; 2000])).await.expect("is accepted"));
     assert_eq!(within(producer.send(Record::new("orders").value("small"))).await.expect("is written").offset, 0);
-    within(producer.close()).await;
+    within(producer.close()).await.expect_err("the large record has failed");
     assert_eq!(failures.try_iter().collect::<Vec<_>>(), [("orders".to_owned(), 1, Some(ErrorCode::MessageTooLarge))]);
 }

@@ -55,11 +55,14 @@ impl Producer {
         self.handle.shared.accumulator.lock().unacknowledged()
     }
 
-    /// Sends the remaining records and stops the producer.
+    /// Sends the remaining records and stops the producer. Fails if any record has failed since the last
+    /// [`Producer::flush_checked`], with their number and a reason.
     ///
     /// While no broker is reachable, this takes up to [`delivery_timeout`](super::ProducerBuilder::delivery_timeout), and a warning gives the
     /// reason. To wait no longer than a given time, use [`Producer::close_checked`].
-    pub async fn close(self) {
+    pub async fn close(self) -> Result<()> {
+        let accumulator = &self.handle.shared.accumulator;
+        let reported = accumulator.lock().losses().reported();
         if tokio::time::timeout(CLOSE_WARNING_DELAY, self.wait_until_ended()).await.is_err() {
             let (records, cause) = self.unacknowledged();
             let cause = cause.map_or_else(|| "no response yet".to_owned(), |cause| cause.to_string());
@@ -69,6 +72,7 @@ impl Producer {
             );
             self.wait_until_ended().await;
         }
+        accumulator.lock().losses().report_since(reported)
     }
 
     /// Like [`Producer::close`], but with a time limit. Records that are not acknowledged by then fail.

@@ -89,7 +89,8 @@ async fn statistics_count_throttling_and_failures() {
     producer.send(Record::new(TOPIC).value("x")).await.expect_err("the response is invalid");
     drop(producer.enqueue(Record::new(TOPIC).value("y")).await.expect("the buffer has space"));
     producer.clone().close_within(Duration::from_millis(20)).await.expect_err("there is no response");
-    producer.close().await;
+    // The failures were checked above.
+    drop(producer.close().await);
     let counters = statistics.snapshot();
     assert_eq!((counters.throttle_milliseconds, counters.records_failed, counters.records_written), (250, 2, 0));
     assert_eq!(

@@ -88,7 +88,8 @@ impl TransactionalProducer {
     /// Waits until the last transaction has ended, and stops the producer.
     pub async fn close(mut self) -> Result<()> {
         let finished = self.finish_last().await;
-        self.producer.close().await;
+        // A record that failed has failed its transaction.
+        drop(self.producer.close().await);
         finished
     }
 

@@ -108,7 +108,8 @@ impl Writer {
                 self.write_invalid(&producer).await;
             }
         }
-        producer.close().await;
+        // Each delivery has reported its own result.
+        drop(producer.close().await);
     }
 
     /// Sends it alone, since its whole batch is rejected.

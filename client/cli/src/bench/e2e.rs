@@ -103,7 +103,8 @@ async fn measure(arguments: &E2eArguments) -> Result<(), Failure> {
     let (progress, line) = Progress::start("records", Some(arguments.warmup + arguments.duration));
     let reading = tokio::spawn(read(consumer, run, Arc::clone(&due), progress));
     let sent = send(arguments, &producer, run).await;
-    producer.close().await;
+    // Each delivery has reported its own result.
+    drop(producer.close().await);
     due.store(*sent.as_ref().unwrap_or(&0), Ordering::Release);
     let tally = reading.await;
     line.end();

@@ -264,7 +264,8 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
         sent,
     };
     let read = sender.send_all(files).await;
-    producer.close().await;
+    // The summary reports the records that failed.
+    drop(producer.close().await);
     if let Some(line) = line {
         line.end();
     }

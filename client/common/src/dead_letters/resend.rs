@@ -224,7 +224,8 @@ impl Resender {
                 Err(error) => Outcome::failed(&error),
             };
         }
-        producer.close().await;
+        // Each delivery has reported its own result.
+        drop(producer.close().await);
     }
 }
 

@@ -29,7 +29,8 @@ pub(crate) async fn run(
     let producer = client.producer().max_buffered_bytes(buffer_bytes).delivery_timeout(DELIVERY_TIMEOUT).build();
     let routes = Router::new().route("/orders", post(accept)).layer(DefaultBodyLimit::max(MAX_ORDER_BYTES));
     axum::serve(listener, routes.with_state(producer.clone())).with_graceful_shutdown(stop).await?;
-    producer.close().await;
+    // Each request was answered with the result of its record.
+    drop(producer.close().await);
     Ok(())
 }
 
