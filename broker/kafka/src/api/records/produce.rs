@@ -664,7 +664,7 @@ impl ProduceError {
                 (ErrorCode::CorruptMessage, false)
             }
             // The CRC is right, so a retry would fail too. Clients retry after CORRUPT_MESSAGE.
-            RecordsError::Decompression(_) | RecordsError::BadRecord { .. } => (ErrorCode::InvalidRecord, false),
+            RecordsError::Decompression(_) | RecordsError::BadRecord { .. } => (ErrorCode::InvalidRecord, true),
             RecordsError::OldMagic(_) | RecordsError::NotOneBatch(_) | RecordsError::Truncated { .. } => {
                 (ErrorCode::InvalidRecord, false)
             }
