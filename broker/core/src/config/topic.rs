@@ -186,13 +186,6 @@ impl TopicConfig {
         self.cleanup_policy.compact && !self.delays_delivery && !self.tiering.is_enabled
     }
 
-    /// Whether timestamps are limited more strictly than by default. The default only rejects clocks that are an hour
-    /// ahead.
-    pub fn limits_timestamps(&self) -> bool {
-        self.timestamp_before_max_ms < i64::MAX
-            || self.timestamp_after_max_ms != MESSAGE_TIMESTAMP_AFTER_MAX_MS.default()
-    }
-
     /// Returns the compression level for a codec.
     pub fn level(&self, codec: Compression) -> Option<i32> {
         match codec {

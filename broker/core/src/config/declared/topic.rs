@@ -72,7 +72,8 @@ crate::settings! {
     /// The largest record batch, as it is sent.
     MAX_MESSAGE_BYTES: i32 = "max.message.bytes".default("1048588").at_least(0).synonyms(&["message.max.bytes"]);
 
-    /// The largest size of a batch after decompression. Kafka's default is 2147483639.
+    /// The largest size of a batch after decompression, in a topic that is compacted, delays records, validates schemas
+    /// or has another codec, and for queues. Kafka's default is 2147483639.
     MAX_DECOMPRESSED_MESSAGE_BYTES: i32 = "max.decompressed.message.bytes"
         .default("268435456").synonyms(&["max.decompressed.message.bytes"]);
 
