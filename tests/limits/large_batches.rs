@@ -79,7 +79,8 @@ fn zeros_in_largest_window(value_bytes: usize) -> BytesMut {
         bytes[4] &= 0x7f;
         bytes
     };
-    // A block begins with its length, its kind, and whether it is the last one. Kind 0 is literal, and 1 repeats a byte.
+    // A block begins with its length, its kind, and whether it is the last one. Kind 0 is literal, and 1 repeats a
+    // byte.
     let block = |length: usize, kind: usize, is_last: bool, bytes: &[u8]| {
         [&(length << 3 | kind << 1 | usize::from(is_last)).to_le_bytes()[..3], bytes].concat()
     };

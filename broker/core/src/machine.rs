@@ -173,7 +173,8 @@ pub trait Machine: Default + Send + 'static {
     fn batches_change_manifest(&self) -> bool {
         false
     }
-    /// Whether the next batch is one whose records the leader validates, so that its header has their highest timestamp.
+    /// Whether the next batch is one whose records the leader validates, so that its header has their highest
+    /// timestamp.
     fn validates_batches(&self) -> bool {
         false
     }

@@ -101,7 +101,8 @@ fn unreadable_batch(topic: &str, partition: i32, offsets: &RangeInclusive<i64>, 
     Error::new(Kind::Corrupt, message)
 }
 
-/// Splits offsets without a record: those within `unreadable`, which is in order, are released, and the others are gaps.
+/// Splits offsets without a record: those within `unreadable`, which is in order, are released, and the others are
+/// gaps.
 fn gaps_and_releases(
     missing: RangeInclusive<i64>,
     unreadable: &[RangeInclusive<i64>],

@@ -127,8 +127,8 @@ pub fn trimmed(batch: &Batch, inflated: usize, log_start: Offset) -> Result<Filt
     selection.apply(batch, inflated)
 }
 
-/// Gives the records of a batch consecutive offsets, whatever offsets they claim. Fails if they exceed `inflated` bytes when
-/// decompressed.
+/// Gives the records of a batch consecutive offsets, whatever offsets they claim. Fails if they exceed `inflated` bytes
+/// when decompressed.
 pub fn renumbered(batch: &Batch, inflated: usize) -> Result<BytesMut, RecordsError> {
     let mut selection = Selection { renumbers: true, ..Selection::new(batch.header) };
     let payload = batch.payload();

@@ -1,10 +1,10 @@
 //! The highest timestamp of a segment's records.
 //!
-//! A leader corrects the header of each batch that it validates, and the append uses that header. Other headers are only
-//! what a producer has claimed: those of mirrored and restored batches, and of batches that an older release may have
-//! accepted. Their uncompressed records are read at append. Decompressing the others would take longer than the rest of
-//! the append, so their timestamps are read later, at the latest when retention or a lookup needs them. Until then the
-//! claims are used.
+//! A leader corrects the header of each batch that it validates, and the append uses that header. Other headers are
+//! only what a producer has claimed: those of mirrored and restored batches, and of batches that an older release may
+//! have accepted. Their uncompressed records are read at append. Decompressing the others would take longer than the
+//! rest of the append, so their timestamps are read later, at the latest when retention or a lookup needs them. Until
+//! then the claims are used.
 //!
 //! So the maximum is computed lazily, behind a cursor:
 //!

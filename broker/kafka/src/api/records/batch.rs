@@ -1,5 +1,5 @@
-//! Prepares a producer's batch for its replica: validates the records, corrects their offsets and the header's timestamp,
-//! and recompresses the batch if the topic has its own codec.
+//! Prepares a producer's batch for its replica: validates the records, corrects their offsets and the header's
+//! timestamp, and recompresses the batch if the topic has its own codec.
 
 use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
@@ -98,8 +98,8 @@ pub(super) fn prepare(
     Ok(PreparedBatch::Ready { batch, header, bad_times: check.bad_times })
 }
 
-/// Returns how much memory [`prepare`] may need, beside the window of a zstd frame. The size of zstd's tables depends on
-/// the level.
+/// Returns how much memory [`prepare`] may need, beside the window of a zstd frame. The size of zstd's tables depends
+/// on the level.
 pub(super) fn memory_needed(config: &TopicConfig) -> usize {
     match config.compression {
         Some(Compression::Zstd) if config.zstd_level > 12 => 160 << 20,

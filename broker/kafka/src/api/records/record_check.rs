@@ -15,7 +15,8 @@ use super::produce::ProduceError;
 
 /// Maximum number of bad records that a response lists: a few bytes may decompress to millions of records.
 const NAMED_RECORDS: usize = 100;
-/// Maximum number of headers in a batch. A megabyte may decompress to billions of empty ones, which take a minute to read.
+/// Maximum number of headers in a batch. A megabyte may decompress to billions of empty ones, which take a minute to
+/// read.
 const BATCH_HEADERS: usize = 1 << 27;
 /// Times of delivery below this one, in 2001, are meant as seconds, as a duration, or as the digits of a date.
 const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
