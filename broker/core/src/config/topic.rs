@@ -103,6 +103,8 @@ pub struct TopicConfig {
     pub mirror: Option<MirrorConfig>,
     /// Whether `highwater.version` allows time marks, and with them more producers.
     pub has_time_marks: bool,
+    /// Whether `highwater.version` promises that every leader validates the records of produced batches.
+    pub has_validated_batches: bool,
     /// The limits of its prefixes, the shortest prefix first.
     pub disk_limits: Vec<DiskLimit>,
 }
@@ -172,6 +174,7 @@ impl TopicConfig {
             producer_expiration_ms: PRODUCER_ID_EXPIRATION_MS.unsigned(&broker),
             mirror: None,
             has_time_marks: false,
+            has_validated_batches: false,
             disk_limits: Vec::new(),
         }
     }

@@ -251,7 +251,7 @@ impl Image {
     }
 
     /// Whether all brokers validate the records of every produced batch.
-    pub fn has_validated_batches(&self) -> bool {
+    pub(crate) fn has_validated_batches(&self) -> bool {
         self.has_formats(VALIDATED_BATCHES_LEVEL)
     }
 

@@ -462,7 +462,12 @@ impl Image {
     pub fn topic_config(&self, topic: &str, node_id: i32, fixed: &Settings) -> TopicConfig {
         let mut config = self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed);
         self.add_disk_limits(topic, &mut config);
-        TopicConfig { mirror: self.mirrors.config(topic), has_time_marks: self.has_time_marks(), ..config }
+        TopicConfig {
+            mirror: self.mirrors.config(topic),
+            has_time_marks: self.has_time_marks(),
+            has_validated_batches: self.has_validated_batches(),
+            ..config
+        }
     }
 
     /// Same, for a topic with these settings of its own.

@@ -5,7 +5,6 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, is_batch, parse_trusted};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::HeaderTimestamps;
-use raft::StateRole;
 use raft::eraftpb::{Entry as RaftEntry, EntryType};
 
 use crate::error::NodeError;
@@ -66,7 +65,7 @@ impl<M: Machine> Inner<M> {
     /// Only the release of the current leader is known. A term never outlives its leader's process.
     fn header_timestamps(&self, term: LeaderEpoch) -> HeaderTimestamps {
         let is_current_term = u64::try_from(term.0) == Ok(self.raft.term());
-        let leader_validates = self.raft.role() == StateRole::Leader || self.cluster.image.has_validated_batches();
+        let leader_validates = self.raft.is_leader() || self.config.has_validated_batches;
         if is_current_term && leader_validates && self.machine.validates_batches() {
             HeaderTimestamps::Checked
         } else {
