@@ -39,7 +39,7 @@ struct TestQueue {
     term: i32,
     now: u64,
     settings: Settings,
-    image: Arc<Image>,
+    image: Image,
     stored: Loaded,
     /// The messages that the coordinator has not got, if it is slow.
     held: Option<Vec<StoreRequest>>,
@@ -124,7 +124,7 @@ impl TestQueue {
         self.token.0 += 1;
         self.askers.extend(asker.map(|asker| (self.token, asker.to_owned())));
         let id = Arc::new(QueueId { group: "g".to_owned(), topic_id: Uuid::nil(), partition: 0 });
-        let cluster = Arc::new(Cluster::new(Arc::clone(&self.image), 1, &self.settings));
+        let cluster = Arc::new(Cluster::new(Arc::new(self.image.clone()), 1, &self.settings));
         let (request, token) = (Request::Queue(QueueRequest { id, origin: Origin::Http, cluster, action }), self.token);
         self.step(|machine, at, out| machine.decide(at, request, token, out))
     }
@@ -253,7 +253,7 @@ impl Script for TestQueue {
             }
             // `level-17 tools` is a group that our tools have created at that level.
             "level-17" => {
-                Arc::make_mut(&mut self.image).features.insert("highwater.version".to_owned(), 17);
+                self.image.features.insert("highwater.version".to_owned(), 17);
                 if command.has("tools") {
                     self.stored.origin = Origin::Tools.into();
                 }
