@@ -6,7 +6,7 @@ use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
 
-use crate::queues::{fail_over_http, reject};
+use crate::queues::reject;
 use crate::restore::{Bucket, fails, id_of, object, run};
 use crate::security::WITH_ACLS;
 
@@ -111,7 +111,7 @@ fn dead_letters_have_the_rights_of_who_set_them_up() {
 fn failed_records_are_shown_and_discarded_only_with_permissions() {
     let broker = shared_broker();
     run(&broker, "produce jobs --create", "secret\n");
-    fail_over_http(&broker, "workers", 1, "reject");
+    reject(&broker, 1, 1);
     assert!(as_ann(&broker, ERROR, "dead-letter list workers").stderr.contains("workers"));
 
     run(&broker, "acl allow ann describe group:workers topic:jobs", "");

@@ -4,6 +4,7 @@ use std::io::Read as _;
 use std::time::{Duration, Instant};
 
 use highwater_client::Client;
+use highwater_protocol::message::ShareGroupHeartbeatRequest;
 use highwater_tests::caller::Caller;
 use highwater_tests::command::{DEADLINE, ERROR, NOT_FOUND, OK, USAGE, finish};
 use highwater_tests::node::TestNode;
@@ -226,6 +227,39 @@ fn failed_records_are_listed_reported_and_resent_without_any_set_up() {
     broker.ok(&["dead-letter", "resend", "workers"], "");
     assert_eq!(work(&broker, "workers", &["-e"]), "d");
     assert_eq!((names(&broker).len(), health(&broker).contains("dead letter")), (0, false));
+}
+
+/// A listing showed Kafka's defaults for every group, whatever was in force.
+#[test]
+fn the_settings_of_a_group_show_the_defaults_of_its_creator() {
+    let broker = broker_with("a\n");
+    let values = |group: &str| {
+        let listing = broker.ok(&["group", "config", group, "--all", "--json"], "").objects().remove(0);
+        let names = [
+            "share.auto.offset.reset",
+            "share.isolation.level",
+            "share.delivery.count.limit",
+            "share.retry.backoff.ms",
+        ];
+        names.map(|name| {
+            let configs = listing["configs"].as_array().expect("a list");
+            let config = configs.iter().find(|config| config["name"] == name).expect("it is listed");
+            config["value"].as_str().expect("a text").to_owned()
+        })
+    };
+    work(&broker, "workers", &["-e"]);
+    assert_eq!(values("workers"), ["earliest", "read_committed", "10", "2000"]);
+    broker.ok(&["group", "alter", "workers", "--set", "share.retry.backoff.ms=0"], "");
+    assert_eq!(values("workers"), ["earliest", "read_committed", "10", "0"]);
+
+    let join = ShareGroupHeartbeatRequest {
+        group_id: "java".to_owned(),
+        member_id: "a".to_owned(),
+        subscribed_topic_names: Some(vec!["jobs".to_owned()]),
+        ..Default::default()
+    };
+    assert_eq!(broker.connect().call(&join, 1).expect("answers").error_code, 0);
+    assert_eq!(values("java"), ["latest", "read_uncommitted", "5", "0"]);
 }
 
 #[test]

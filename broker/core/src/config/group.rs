@@ -150,7 +150,12 @@ impl LimitedValue {
 
     /// Returns the value in force for a group that has set `own`.
     pub(super) fn of(&self, own: &Settings) -> i32 {
-        self.setting.if_set(own).map_or(self.value, |own| own.min(self.max).max(self.min))
+        self.setting.if_set(own).map_or(self.value, |own| self.nearest(own))
+    }
+
+    /// Returns the nearest value within the broker's limits.
+    pub(super) fn nearest(&self, value: i32) -> i32 {
+        value.min(self.max).max(self.min)
     }
 }
 

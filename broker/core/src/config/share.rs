@@ -1,10 +1,17 @@
 //! The broker's settings for share groups, parsed.
 
 use super::declared::group::*;
-use super::declared::share_coordinator::{GROUP_SHARE_MAX_SHARE_SESSIONS, GROUP_SHARE_MAX_SIZE};
+use super::declared::share_coordinator::{
+    GROUP_SHARE_DELIVERY_COUNT_LIMIT, GROUP_SHARE_MAX_SHARE_SESSIONS, GROUP_SHARE_MAX_SIZE,
+};
 use super::describe::BrokerSettings;
 use super::group::LimitedValue;
 use super::{ConfigType, Settings, Value};
+use crate::queue::Origin;
+
+/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
+const TOOLS_BACKOFF_MS: i64 = 2_000;
+const TOOLS_ATTEMPTS: i32 = 10;
 
 crate::choice! {
     /// Which records of transactions a reader gets.
@@ -21,7 +28,7 @@ crate::choice! {
     pub enum LetterFailure {
         /// The node tries until it is written.
         Retry = "retry",
-        /// The node counts and drops it after five tries.
+        /// The node gives up after five tries, and the queue keeps the record's offset instead.
         Drop = "drop",
     }
 }
@@ -45,6 +52,8 @@ pub struct ShareConfig {
     assignment_interval_ms: LimitedValue,
     lock_ms: LimitedValue,
     attempt_limit: LimitedValue,
+    /// Whether `group.share.delivery.count.limit` is set. It then counts for all groups.
+    has_attempt_limit: bool,
     window: LimitedValue,
     /// `group.share.max.size`
     pub max_size: usize,
@@ -77,10 +86,30 @@ impl ShareConfig {
             assignment_interval_ms: LimitedValue::new(SHARE_ASSIGNMENT_INTERVAL_MS, broker),
             lock_ms: LimitedValue::new(SHARE_RECORD_LOCK_DURATION_MS, broker),
             attempt_limit: LimitedValue::new(SHARE_DELIVERY_COUNT_LIMIT, broker),
+            has_attempt_limit: GROUP_SHARE_DELIVERY_COUNT_LIMIT.is_set(broker),
             window: LimitedValue::new(SHARE_PARTITION_MAX_RECORD_LOCKS, broker),
             max_size: GROUP_SHARE_MAX_SIZE.size_limit(broker),
             max_sessions: GROUP_SHARE_MAX_SHARE_SESSIONS.size_limit(broker),
         }
+    }
+
+    /// Returns the defaults that differ from Kafka's in a group of this origin.
+    pub fn defaults(&self, origin: Origin) -> Settings {
+        let mut defaults = Settings::new();
+        let mut set = |name: &str, value: String| defaults.insert(name.to_owned(), value);
+
+        // Users of our tools expect a queue: everything that was sent, and nothing that was taken back.
+        if origin.is_own_tool() {
+            set(SHARE_AUTO_OFFSET_RESET.name(), "earliest".to_owned());
+            set(SHARE_ISOLATION_LEVEL.name(), "read_committed".to_owned());
+        }
+        if origin == Origin::Tools {
+            set(SHARE_RETRY_BACKOFF_MS.name(), TOOLS_BACKOFF_MS.to_string());
+            if !self.has_attempt_limit {
+                set(SHARE_DELIVERY_COUNT_LIMIT.name(), self.attempt_limit.nearest(TOOLS_ATTEMPTS).to_string());
+            }
+        }
+        defaults
     }
 
     /// Returns the settings in force for a group that has set `own`.

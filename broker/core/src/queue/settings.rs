@@ -3,16 +3,12 @@
 use super::{Origin, QueueId};
 use crate::cluster::Cluster;
 use crate::config::declared::group::{
-    LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_DELIVERY_COUNT_LIMIT,
-    SHARE_ISOLATION_LEVEL, SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
+    LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_ISOLATION_LEVEL,
+    SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
 };
 use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset};
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
-
-/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
-const TOOLS_BACKOFF_MS: u64 = 2_000;
-const TOOLS_ATTEMPTS: u32 = 10;
 
 /// How the queues of a group behave.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -109,18 +105,15 @@ impl QueueSettings {
     }
 
     fn of_group(cluster: &Cluster, group: &str, origin: Origin) -> Self {
-        let own = cluster.image.settings(ResourceType::Group, group);
+        let mut with_defaults = cluster.group_config.share.defaults(origin);
+        with_defaults.extend(cluster.image.settings(ResourceType::Group, group).clone());
+        let own = &with_defaults;
         let limited = cluster.group_config.share.for_group(own);
 
-        // Somebody who asks over HTTP expects a queue: everything that was sent, and nothing that was taken back.
-        let is_http = origin.is_own_tool();
-        let is_patient = origin == Origin::Tools;
-        let has_limit = SHARE_DELIVERY_COUNT_LIMIT.is_set(own);
-        let start = match SHARE_AUTO_OFFSET_RESET.if_set(own) {
-            None if is_http => Start::Earliest,
-            Some(OffsetReset::Earliest) => Start::Earliest,
-            Some(OffsetReset::Age(age_ms)) => Start::Age(age_ms),
-            Some(OffsetReset::Latest) | None => Start::Latest,
+        let start = match SHARE_AUTO_OFFSET_RESET.get(own) {
+            OffsetReset::Earliest => Start::Earliest,
+            OffsetReset::Age(age_ms) => Start::Age(age_ms),
+            OffsetReset::Latest => Start::Latest,
         };
 
         let mut dead_letters = None;
@@ -138,18 +131,12 @@ impl QueueSettings {
 
         Self {
             start,
-            reads_committed: SHARE_ISOLATION_LEVEL
-                .if_set(own)
-                .map_or(is_http, |level| level == IsolationLevel::ReadCommitted),
+            reads_committed: SHARE_ISOLATION_LEVEL.get(own) == IsolationLevel::ReadCommitted,
             lock_ms: limited.lock_ms,
-            attempt_limit: Some(if is_patient && !has_limit { TOOLS_ATTEMPTS } else { limited.attempt_limit }),
+            attempt_limit: Some(limited.attempt_limit),
             window: limited.window,
             may_renew: SHARE_RENEW_ACKNOWLEDGE_ENABLE.get(own),
-            backoff_ms: if is_patient && !SHARE_RETRY_BACKOFF_MS.is_set(own) {
-                TOOLS_BACKOFF_MS
-            } else {
-                SHARE_RETRY_BACKOFF_MS.unsigned(own)
-            },
+            backoff_ms: SHARE_RETRY_BACKOFF_MS.unsigned(own),
             max_age_ms: Some(SHARE_RECORD_MAX_AGE_MS.unsigned(own)).filter(|age| *age > 0),
             dead_letters,
             keeps_failed: cluster.image.has_safe_queues(),

@@ -23,6 +23,9 @@ pub(super) const AUTO_BALANCE_WAIT: Duration = Duration::from_secs(600);
 /// How long a new subscription waits for the group of a deleted one to go, and how often it looks.
 pub(super) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
 pub(super) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
+/// How long a description of a group's settings waits for its coordinator, and how often it asks.
+pub(super) const ORIGIN_WAIT: Duration = Duration::from_secs(5);
+pub(super) const ORIGIN_CHECK: Duration = Duration::from_millis(50);
 /// Names in one DescribeSubscriptions request.
 pub(super) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 /// Names in one DescribeRemoteStorage request.

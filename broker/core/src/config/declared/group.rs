@@ -22,8 +22,8 @@ crate::settings! {
     /// The age at which an unfinished record counts as rejected; 0 for no limit.
     SHARE_RECORD_MAX_AGE_MS: i64 = "share.record.max.age.ms".default("0").at_least(1000).or(0).highwater_only();
 
-    /// The dead-letter topic for rejected records. Without a dead-letter topic, rejected records are dropped, and
-    /// `highwater_queue_dropped_total` counts them. The name must start with the value of
+    /// The dead-letter topic for rejected records. Without a dead-letter topic, the group keeps their offsets until
+    /// retention deletes them. The name must start with the value of
     /// `errors.deadletterqueue.topic.name.prefix`, and must not start with `__`.
     LETTER_TOPIC: Option<String> = "errors.deadletterqueue.topic.name".default("");
 
@@ -31,7 +31,7 @@ crate::settings! {
     LETTER_COPY_RECORD: bool = "errors.deadletterqueue.copy.record.enable".default("false");
 
     /// What to do if a dead letter cannot be written. With `retry`, the node keeps trying. With `drop`, the node gives
-    /// up after five attempts, as Kafka does, and counts the record as dropped.
+    /// up after five attempts, as Kafka does, and the group keeps the record's offset instead.
     LETTER_ON_FAILURE: LetterFailure = "errors.deadletterqueue.on.failure"
         .default("retry").highwater_only();
 

@@ -5,6 +5,7 @@ mod dead_letters;
 pub(super) mod forwarding;
 mod incremental;
 mod loggers;
+mod origins;
 
 use std::collections::BTreeSet;
 
@@ -31,17 +32,35 @@ use highwater_services::base::broad_requests;
 use highwater_services::security::access::Resource;
 
 use self::loggers::BROKER_LOGGER;
+use self::origins::{Origins, groups_to_ask_about};
 use super::request::rights::{Rights, missing_right};
 use super::request::{Answer, RequestContext};
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
-    if request.resources.len() < broad_requests::BROAD {
-        return context.respond(&describe_resources(context, &request));
+    let groups = groups_to_ask_about(context, &request);
+    if groups.is_empty() {
+        return respond(context, request, Origins::default());
     }
-    context.respond_broad(move |context| describe_resources(context, &request))
+
+    let context = context.clone();
+    Answer::Preparing(Box::pin(async move {
+        let origins = Origins::fetch(&context.shell, groups).await;
+        respond(&context, request, origins)
+    }))
 }
 
-fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
+fn respond(context: &RequestContext, request: DescribeConfigsRequest, origins: Origins) -> Answer {
+    if request.resources.len() < broad_requests::BROAD {
+        return context.respond(&describe_resources(context, &request, &origins));
+    }
+    context.respond_broad(move |context| describe_resources(context, &request, &origins))
+}
+
+fn describe_resources(
+    context: &RequestContext,
+    request: &DescribeConfigsRequest,
+    origins: &Origins,
+) -> DescribeConfigsResponse {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let unknown = request.resources.iter().find(|resource| !is_known(resource.resource_type));
@@ -56,7 +75,7 @@ fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest
         }
         let described = match &rejection {
             Some(rejection) => Err(rejection.clone()),
-            None => entries(&rights, resource, request),
+            None => entries(&rights, resource, request, origins),
         };
         let mut result = DescribeConfigsResult {
             resource_type: resource.resource_type,
@@ -115,6 +134,7 @@ fn entries(
     rights: &Rights<'_>,
     resource: &DescribeConfigsResource,
     request: &DescribeConfigsRequest,
+    origins: &Origins,
 ) -> Result<Vec<DescribeConfigsResourceResult>, Rejection> {
     if resource.resource_type == BROKER_LOGGER {
         return loggers::describe(rights, resource);
@@ -133,6 +153,10 @@ fn entries(
     let own = image.settings(kind, name);
     let broker = image.broker_settings(node_id, context.shell.node.static_config());
     let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+    let mut group_defaults = Settings::new();
+    if kind == ResourceType::Group {
+        group_defaults = context.shell.node.cluster().group_config.share.defaults(origins.of(name)?);
+    }
 
     let mut entries = Vec::new();
     for def in kind.table().iter() {
@@ -141,12 +165,15 @@ fn entries(
             continue;
         }
 
-        let values = match kind {
+        let mut values = match kind {
             ResourceType::Topic => ResourceSettings::of_topic(own, broker).describe(def),
             ResourceType::Broker if name.is_empty() => only_set(def, own, Source::DefaultBroker),
             ResourceType::Broker => with_default_in_force(context, image, def, broker.describe(def)),
             ResourceType::Group | ResourceType::ClientMetrics => ResourceSettings::of_group(own, broker).describe(def),
         };
+        if let Some(value) = group_defaults.get(def.name) {
+            values.last_mut().expect("the last value is the default").value = Some(value.clone());
+        }
         if !values.is_empty() {
             entries.push(entry(context.version, def, values, request));
         }
