@@ -229,6 +229,14 @@ fn failed_records_are_listed_reported_and_resent_without_any_set_up() {
     assert_eq!((names(&broker).len(), health(&broker).contains("dead letter")), (0, false));
 }
 
+/// The records of a crashed worker backed off and were no lag, so `--exit` ended without them.
+#[test]
+fn a_worker_that_exits_at_the_end_waits_for_retries() {
+    let broker = broker_with("a\n");
+    fail_over_http(&broker, "workers", 1, "retry");
+    assert_eq!(work(&broker, "workers", &["-e"]), "a");
+}
+
 /// A listing showed Kafka's defaults for every group, whatever was in force.
 #[test]
 fn the_settings_of_a_group_show_the_defaults_of_its_creator() {

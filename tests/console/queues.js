@@ -49,6 +49,7 @@ export function testQueues(node) {
       if (IS_LONG) await inspect(page, "share-group");
 
       await tab(page, "Dead letters");
+      await see(page, "The group has no dead-letter topic");
       await change(page, "Add a dead-letter topic", { Topic: "dlq.photos" });
       await see(page, "In topic");
       await see(page, "No dead letters wait");

@@ -214,7 +214,10 @@ impl ShareBacklog<'_> {
                 return Ok(false);
             }
         }
-        Ok(true)
+
+        // The records of a worker that has crashed are no lag while they back off.
+        let depths = self.admin.queue_depths(self.group).await?;
+        Ok(depths.iter().all(|((topic, _), depth)| !self.topics.contains(topic) || depth.unwrap_or(0) == 0))
     }
 }
 
