@@ -39,8 +39,8 @@ pub struct FailedRecords {
 }
 
 impl Admin {
-    /// Returns the records that a share group or a subscription has given up without a dead-letter topic. Only Highwater keeps
-    /// them. [`Queue::resend`](crate::queue::Queue::resend) delivers them again.
+    /// Returns the records that a share group or a subscription has given up without a dead-letter topic. Only
+    /// Highwater keeps them. [`Queue::resend`](crate::queue::Queue::resend) delivers them again.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};
@@ -58,8 +58,8 @@ impl Admin {
         Ok(response.ranges.into_iter().map(failed_records).collect())
     }
 
-    /// Returns the failed records of all groups that a node coordinates, merged into one range for each partition. It leaves out
-    /// the groups that the client may not see, and those whose coordinator is loading.
+    /// Returns the failed records of all groups that a node coordinates, merged into one range for each partition. It
+    /// leaves out the groups that the client may not see, and those whose coordinator is loading.
     pub async fn failed_records_on(&self, node: i32) -> Result<Vec<FailedRecords>> {
         let response = self.client.call(node, &DescribeFailedRecordsRequest::default()).await?;
         Ok(response.ranges.into_iter().map(failed_records).collect())

@@ -122,8 +122,8 @@ impl Admin {
         Ok(response.delayed.into_iter().map(|delayed| ((delayed.topic, delayed.partition), delayed.records)).collect())
     }
 
-    /// Returns how many records a share group has yet to finish, by topic and partition: its lag, and the records that are
-    /// backing off after a failed attempt. The number is `None` if the partition's leader does not say.
+    /// Returns how many records a share group has yet to finish, by topic and partition: its lag, and the records that
+    /// are backing off after a failed attempt. The number is `None` if the partition's leader does not say.
     pub async fn queue_depths(&self, group: &str) -> Result<BTreeMap<(String, i32), Option<i64>>> {
         let mut depths = BTreeMap::new();
         let request = DescribeLagsRequest { share_group: group.to_owned(), wants_depths: true, ..Default::default() };

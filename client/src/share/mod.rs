@@ -202,14 +202,14 @@ impl ShareConsumer {
         self.acknowledge(record, AcknowledgeType::Accept);
     }
 
-    /// Says that an attempt has failed. The record comes again after the group's back-off. After the group's last attempt,
-    /// this is the same as [`reject`](Self::reject).
+    /// Says that an attempt has failed. The record comes again after the group's back-off. After the group's last
+    /// attempt, this is the same as [`reject`](Self::reject).
     pub fn release(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Release);
     }
 
-    /// Gives back a record that was not attempted. It is available at once, and keeps its attempts. With Apache Kafka, this
-    /// is the same as [`release`](Self::release).
+    /// Gives back a record that was not attempted. It is available at once, and keeps its attempts. With Apache Kafka,
+    /// this is the same as [`release`](Self::release).
     pub fn give_back(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::GiveBack);
     }
@@ -310,8 +310,8 @@ impl ShareConsumer {
         self.membership.failure().is_some()
     }
 
-    /// Commits, releases the polled records without an acknowledgement, and leaves the group. Returns the first error of the
-    /// commit. Records that no poll has returned keep their attempts.
+    /// Commits, releases the polled records without an acknowledgement, and leaves the group. Returns the first error
+    /// of the commit. Records that no poll has returned keep their attempts.
     pub async fn close(mut self) -> Result<()> {
         let committed = self.commit_checked().await;
         // Without an answer, the end of the connection ends the session, and the session timeout the membership.

@@ -241,8 +241,8 @@ impl ShareWorker {
         }
     }
 
-    /// Gives back waiting records. With Apache Kafka that costs an attempt, so those that have had one stay: this may be
-    /// their last.
+    /// Gives back waiting records. With Apache Kafka that costs an attempt, so those that have had one stay: this may
+    /// be their last.
     fn release_new_records(&mut self) {
         for job in std::mem::take(&mut self.waiting) {
             if job.delivery.delivery_count == 1 {

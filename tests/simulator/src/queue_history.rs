@@ -147,7 +147,8 @@ impl QueueHistory {
         self.is_recovered = true;
     }
 
-    /// Checks that a queue which has nothing more to hand out has finished these records, or keeps them as failed (queue rule 11).
+    /// Checks that a queue which has nothing more to hand out has finished these records, or keeps them as failed
+    /// (queue rule 11).
     pub fn judge(
         &self,
         (queue, generation): (&Arc<QueueId>, Generation),

@@ -9,7 +9,8 @@ use super::group::LimitedValue;
 use super::{ConfigType, Settings, Value};
 use crate::queue::Origin;
 
-/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
+/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the
+/// first.
 const TOOLS_BACKOFF_MS: i64 = 2_000;
 const TOOLS_ATTEMPTS: i32 = 10;
 

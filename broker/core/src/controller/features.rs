@@ -58,8 +58,8 @@ const TEAMS_LEVEL: i16 = 15;
 /// The level from which on logins of browsers are renewed, and mirrors log in with tokens. Older releases would skip the renewals, and
 /// could not connect such a mirror.
 const PROVIDER_TOKENS_LEVEL: i16 = 16;
-/// The level from which on queues keep their failed records, and the groups that our tools create have defaults of their own. Older
-/// releases would leave the former out of their snapshots, and ignore the latter.
+/// The level from which on queues keep their failed records, and the groups that our tools create have defaults of
+/// their own. Older releases would leave the former out of their snapshots, and ignore the latter.
 const SAFE_QUEUES_LEVEL: i16 = 17;
 /// The level from which on the controller counts the cluster's uptime, and waits for deletions are stored. Older
 /// releases would leave the uptime out of their snapshots.

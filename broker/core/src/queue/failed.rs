@@ -1,7 +1,8 @@
-//! The records that a queue has given up without a dead-letter topic. It keeps their offsets, so that they can be sent again.
+//! The records that a queue has given up without a dead-letter topic. It keeps their offsets, so that they can be sent
+//! again.
 //!
-//! Wherever a list of them is too long, its oldest ranges are merged into one. That forgets which records between them were
-//! finished, and never that a record has failed (queue rule 11).
+//! Wherever a list of them is too long, its oldest ranges are merged into one. That forgets which records between them
+//! were finished, and never that a record has failed (queue rule 11).
 
 use prost::Message;
 
@@ -66,7 +67,8 @@ impl FailedRange {
     }
 }
 
-/// Returns the newest ranges that fit into `max_bytes`, after one range for all others. They must be in ascending order.
+/// Returns the newest ranges that fit into `max_bytes`, after one range for all others. They must be in ascending
+/// order.
 pub(crate) fn shorten<'a>(
     ranges: impl DoubleEndedIterator<Item = &'a FailedRange>,
     max_bytes: usize,

@@ -211,7 +211,8 @@ impl Origin {
         if is_from_highwater && image.has_safe_queues() { Self::Tools } else { Self::Members }
     }
 
-    /// Whether it is one of Highwater's own entrances. Their groups begin at the first record, and leave out aborted ones.
+    /// Whether it is one of Highwater's own entrances. Their groups begin at the first record, and leave out aborted
+    /// ones.
     pub fn is_own_tool(self) -> bool {
         matches!(self, Self::Http | Self::Tools)
     }

@@ -21,7 +21,8 @@ pub struct GroupsRequest {
     /// If there are any, the response has only the offsets in the topics with these ids, and their whole queues.
     #[prost(bytes = "vec", repeated, tag = "5")]
     pub topic_ids: Vec<Vec<u8>>,
-    /// If there are any, the response has only the share groups with these ids, without offsets. They need `highwater.version` 17.
+    /// If there are any, the response has only the share groups with these ids, without offsets. They need
+    /// `highwater.version` 17.
     #[prost(string, repeated, tag = "6")]
     pub origins_of: Vec<String>,
 }

@@ -35,7 +35,8 @@ pub(super) async fn run(arguments: DiscardArguments) -> Result<(), Failure> {
     match discarded.blocking.first() {
         None => Ok(()),
         Some(first) => Err(Failure::error(format!(
-            "the subscription keeps retrying {first}: to give such records up, run `highwater subscription alter {} --dead-letter TOPIC`",
+            "the subscription keeps retrying {first}: to give such records up, run \
+             `highwater subscription alter {} --dead-letter TOPIC`",
             acl::quoted(group)
         ))),
     }

@@ -8,7 +8,8 @@ use highwater_common::{subscription, wording};
 use super::finding::{Check, Finding};
 use crate::acl;
 
-const FIRST_START: &str = "It starts where its setting share.auto.offset.reset says: a group of Kafka's clients starts at the end by default, so that it gets only new records";
+const FIRST_START: &str = "It starts where its setting share.auto.offset.reset says: a group of Kafka's \
+    clients starts at the end by default, so that it gets only new records";
 
 /// Checks a share group, and its offsets in a topic.
 pub(super) async fn examine(admin: &Admin, described: &GroupDescription, topic: Option<&str>) -> Result<Vec<Finding>> {

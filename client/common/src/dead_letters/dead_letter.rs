@@ -30,7 +30,8 @@ pub struct DeadLetter {
     pub is_copy: bool,
     /// Whether the group's queue keeps it, in place of a topic.
     pub is_kept: bool,
-    /// The letter itself, without the headers that the fields above come from. A kept letter has the position of its record.
+    /// The letter itself, without the headers that the fields above come from. A kept letter has the position of its
+    /// record.
     pub record: ConsumerRecord,
 }
 

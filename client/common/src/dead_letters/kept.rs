@@ -32,7 +32,8 @@ pub(super) struct KeptLetters {
 }
 
 impl KeptLetters {
-    /// Selects among the failed records of a group. `has_topic` says whether a letter's name without a topic is one in a topic.
+    /// Selects among the failed records of a group. `has_topic` says whether a letter's name without a topic is one in
+    /// a topic.
     pub(super) fn select(
         failed: &[FailedRecords],
         selection: &Selection,
@@ -80,8 +81,8 @@ impl KeptLetters {
         for range in &self.ranges {
             if let Some(records) = range.merged_records {
                 sentences.push(format!(
-                    "up to {} among {} failed, too many to keep apart: name this range to resend all its records, also the \
-                     finished ones, or to discard it",
+                    "up to {} among {} failed, too many to keep apart: name this range to resend all its records, \
+                     also the finished ones, or to discard it",
                     wording::count(records, "older record"),
                     name_of(range),
                 ));
@@ -146,8 +147,8 @@ pub(crate) fn failed_count(range: &FailedRecords) -> i64 {
     range.merged_records.map_or(offsets, |records| records.min(offsets))
 }
 
-/// Adds key, value and headers to the letters of one step. A record that cannot be read is still a letter, since that may be why
-/// it has failed.
+/// Adds key, value and headers to the letters of one step. A record that cannot be read is still a letter, since that
+/// may be why it has failed.
 pub(super) async fn add_contents(client: &Client, letters: &mut [DeadLetter]) {
     let _incomplete = timeout(RECORDS_WAIT, read_contents(client, letters)).await;
 }

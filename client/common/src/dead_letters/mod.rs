@@ -1,6 +1,7 @@
 //! The dead letters of a share group or a subscription: reading them, and sending their records again.
 //!
-//! Letters are in the group's dead-letter topic. While it has none, its queues keep the offsets of the failed records instead.
+//! Letters are in the group's dead-letter topic. While it has none, its queues keep the offsets of the failed records
+//! instead.
 //!
 //! Any client that may write to the topic of the letters can forge one. So a letter counts only if it names the group that
 //! the user has named, and leads only to a topic that this group reads. All requests have the user's own rights.
@@ -76,8 +77,8 @@ pub fn progress_group(group: &str) -> String {
 }
 
 impl DeadLetters {
-    /// Finds the letters of a share group or subscription: in `topic` alone, or else in its queues and in the topic that its
-    /// settings name.
+    /// Finds the letters of a share group or subscription: in `topic` alone, or else in its queues and in the topic
+    /// that its settings name.
     pub async fn find(client: &Client, group: &str, topic: Option<&str>) -> Result<Self, DeadLetterError> {
         let admin = client.admin();
         let subscription = match admin.describe_subscription(group).await {

@@ -152,7 +152,8 @@ impl Resender {
         &self.reader.merged
     }
 
-    /// Sends letters that their queue keeps. It forgets those that are sent, and is told to forget those that never can be.
+    /// Sends letters that their queue keeps. It forgets those that are sent, and is told to forget those that never can
+    /// be.
     async fn send_kept(&mut self, letters: Vec<DeadLetter>) -> Vec<(DeadLetter, Outcome)> {
         let outcomes = self.send(&letters).await;
         self.is_stopped = outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_)));

@@ -19,7 +19,8 @@ pub enum Selection {
 /// Names a letter.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DeadLetterId {
-    /// The topic of the record, if its queue keeps the letter. Otherwise partition and offset are in the letters' topic.
+    /// The topic of the record, if its queue keeps the letter. Otherwise partition and offset are in the letters'
+    /// topic.
     pub topic: Option<Arc<str>>,
     pub partition: i32,
     pub offset: i64,

@@ -1,4 +1,5 @@
-//! Records that queues have given up without a dead-letter topic. They are warnings: failed jobs must not hold up a rolling restart.
+//! Records that queues have given up without a dead-letter topic. They are warnings: failed jobs must not hold up a
+//! rolling restart.
 
 use std::collections::BTreeMap;
 

@@ -79,7 +79,8 @@ impl Failed {
         !overlapping.is_empty()
     }
 
-    /// Merges the oldest ranges while there are too many. Without memory, it merges two, so that their number stops growing.
+    /// Merges the oldest ranges while there are too many. Without memory, it merges two, so that their number stops
+    /// growing.
     fn limit(&mut self, change: u64) {
         if !self.budget.has_room(self.by_first.len()) {
             self.merge_oldest(change);

@@ -1,5 +1,5 @@
-//! Finds out who has created the share groups whose settings a client describes. That decides about their defaults, and only
-//! their coordinators know it.
+//! Finds out who has created the share groups whose settings a client describes. That decides about their defaults, and
+//! only their coordinators know it.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! DescribeLags (key 32003, only Highwater has it), version 0: the lag of offsets in partitions that the node leads, as metrics and
 //! the console show it. The response has one lag for each offset, in the same order.
 //!
-//! A request that names a share group goes to its coordinator instead, and asks for its delayed records, who has created it,
-//! and perhaps the depths of its queues.
+//! A request that names a share group goes to its coordinator instead, and asks for its delayed records, who has
+//! created it, and perhaps the depths of its queues.
 
 use std::sync::Arc;
 

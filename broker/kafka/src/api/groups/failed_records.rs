@@ -1,5 +1,5 @@
-//! DescribeFailedRecords (key 32021, only Highwater has it), version 0: the records that the queues of a share group have given
-//! up without a dead-letter topic. The oldest ranges of a queue are merged as far as `max_bytes` requires.
+//! DescribeFailedRecords (key 32021, only Highwater has it), version 0: the records that the queues of a share group
+//! have given up without a dead-letter topic. The oldest ranges of a queue are merged as far as `max_bytes` requires.
 //!
 //! Without a group id, it is about all groups that this node coordinates, and has one range for each queue.
 

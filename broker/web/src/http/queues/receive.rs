@@ -160,7 +160,8 @@ async fn give_back(queue: &Queue, unsent: &Received) {
     queue.settle(&settlements).await;
 }
 
-/// Releases records that cannot be decoded now, so that they do not hold back the others. The delay doubles with each attempt.
+/// Releases records that cannot be decoded now, so that they do not hold back the others. The delay doubles with each
+/// attempt.
 async fn release(queue: &Queue, unsent: &Received, reason: &str) {
     let mut settlements = Vec::new();
     for (receipt, attempt) in unsent.attempts() {
