@@ -248,6 +248,8 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
     #[cfg(target_os = "linux")]
     highwater_services::base::memory::set_allocator(allocator::set_free_pages);
 
+    highwater_services::base::permissions::restrict_new_files();
+
     let count = trial.unwrap_or(1);
     let runtimes = (0..count).map(|_| NodeRuntime::new(count)).collect::<Result<Vec<_>, _>>()?;
     runtimes[0].block_on(async {

@@ -1,4 +1,4 @@
-//! Keeps other processes away from a data directory and from its journal.
+//! Keeps other processes and other accounts away from a data directory and from its journal.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -9,7 +9,10 @@ use highwater_storage::disk::Disk;
 use highwater_storage::disk::os::{DirectoryLock, OsDisk, is_in_memory};
 use highwater_storage::journal::place::Place;
 
-/// Locks a data directory, the directory that holds its journal, and the one that `log.journal.dir` names.
+use super::permissions::{make_private, warn_of_open_directory};
+
+/// Locks a data directory, the directory that holds its journal, and the one that `log.journal.dir` names. Removes the
+/// permissions of others from the data directory and from the journal's folder.
 pub fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<Vec<DirectoryLock>> {
     let mut locks = vec![DirectoryLock::take(root)?];
     let home = root.join("journal");
@@ -35,6 +38,15 @@ pub fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<V
 
     for dir in place.other_dir().into_iter().chain(configured.as_deref()).collect::<BTreeSet<_>>() {
         locks.push(DirectoryLock::take_as(dir, "journal directory")?);
+    }
+
+    let journal = place.dir();
+    let is_elsewhere = place.other_dir().is_some() || journal.is_symlink();
+    let outside = (is_elsewhere && journal.is_dir()).then_some(journal.as_path());
+    for dir in [root].into_iter().chain(outside) {
+        if let Err(error) = make_private(dir) {
+            warn_of_open_directory(dir, &error);
+        }
     }
     Ok(locks)
 }

@@ -25,6 +25,7 @@ pub mod meters;
 pub mod notifiers;
 pub mod owned_task;
 pub mod page;
+pub mod permissions;
 pub mod platform;
 pub mod sharing;
 pub mod sockets;

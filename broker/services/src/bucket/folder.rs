@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -14,19 +14,24 @@ use highwater_node::bucket::{BucketError, BucketReply, Listed};
 
 use super::limits::BUCKET_FILE_TIME;
 use super::store::{Parts, Result, Store};
+use crate::base::permissions::{make_private, warn_of_open_directory};
 use crate::config::has_data;
 
 /// The folder of `file:///PATH`.
 #[derive(Clone)]
-pub(super) struct Folder(Arc<ObjectFolder>);
+pub(super) struct Folder {
+    objects: Arc<ObjectFolder>,
+    /// Logs that other accounts can read the folder.
+    warning: Arc<Once>,
+}
 
 impl Folder {
     pub(super) fn new(path: PathBuf) -> Self {
-        Self(Arc::new(ObjectFolder::new(path)))
+        Self { objects: Arc::new(ObjectFolder::new(path)), warning: Arc::new(Once::new()) }
     }
 
     fn path_of(&self, key: &str) -> Result<PathBuf> {
-        self.0.path_of(key).ok_or_else(|| BucketError::Failed("that is not the name of an object".to_owned()))
+        self.objects.path_of(key).ok_or_else(|| BucketError::Failed("that is not the name of an object".to_owned()))
     }
 
     /// Does some work on a thread that may block. A mount that hangs keeps that thread, but not the caller.
@@ -35,9 +40,15 @@ impl Folder {
         within: Duration,
         work: impl FnOnce(&ObjectFolder) -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
-        let objects = Arc::clone(&self.0);
+        let objects = Arc::clone(&self.objects);
+        let warning = Arc::clone(&self.warning);
         let mut task = tokio::task::spawn_blocking(move || {
             check(&objects)?;
+            // Before each request, because the folder may be mounted at any time.
+            if let Err(error) = make_private(objects.root()) {
+                warning.call_once(|| warn_of_open_directory(objects.root(), &error));
+            }
+
             let result = work(&objects);
             if result.is_err() {
                 // The mount may have gone meanwhile.
@@ -51,9 +62,10 @@ impl Folder {
         };
         done.map_err(|error| match error.kind() {
             ErrorKind::NotFound => BucketError::NotFound("there is no such file".to_owned()),
-            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-                BucketError::Denied(format!("{error}: let the node's user read and write {}", self.0.root().display()))
-            }
+            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => BucketError::Denied(format!(
+                "{error}: let the node's user read and write {}",
+                self.objects.root().display()
+            )),
             _ => BucketError::Failed(error.to_string()),
         })
     }

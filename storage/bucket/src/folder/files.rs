@@ -1,7 +1,8 @@
 //! Files by their paths, in a folder that other programs read and write too.
 
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -10,11 +11,18 @@ use uuid::Uuid;
 use super::{create_folder, read_range, unless_missing};
 use crate::limits::BUCKET_OBJECT_BYTES;
 
-/// Creates a new root folder, and returns its absolute path.
+/// The mode of a new root, before the umask applies: only the owner and the group reach its files.
+const ROOT_MODE: u32 = 0o770;
+
+/// Creates a root folder, and returns its absolute path. One that exists keeps its permissions.
 pub fn create_root(path: &Path) -> io::Result<PathBuf> {
     let path = std::path::absolute(path)?;
     let existing = path.ancestors().find(|folder| folder.exists()).unwrap_or(&path);
-    create_folders(existing, &path)?;
+    if let Some(parent) = path.parent().filter(|_| existing != path) {
+        create_folders(existing, parent)?;
+        DirBuilder::new().recursive(true).mode(ROOT_MODE).create(&path)?;
+        File::open(parent)?.sync_all()?;
+    }
     path.canonicalize()
 }
 
