@@ -139,7 +139,7 @@ fn peer_setting(config: &Config, bind: &str) -> &'static str {
     let own = config.nodes.iter().find(|node| node.node_id == config.node_id);
     if is_in_listeners(config, bind) {
         "the setting listeners"
-    } else if own.is_some_and(|own| own.bind() == bind) {
+    } else if own.is_some_and(|own| own.bind() == bind || own.address() == bind) {
         "this node's entry in --nodes (cluster.nodes), on all nodes"
     } else {
         "--peer (node.peer)"

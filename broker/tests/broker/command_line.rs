@@ -70,7 +70,7 @@ fn an_address_in_use_names_its_setting() {
         ("--kafka FREE --http FREE --id 1 --nodes 1=127.0.0.1:1,2=127.0.0.1:2 --peer 127.0.0.1:PORT", "with --peer"),
     ] {
         // On macOS, a listener on all addresses can share its port with one on a single address.
-        let binds_all_addresses = flags.contains("--external") || flags.contains("://:PORT");
+        let binds_all_addresses = flags.contains("://:PORT");
         let host = if binds_all_addresses { "0.0.0.0" } else { "127.0.0.1" };
         let taken = std::net::TcpListener::bind((host, 0)).expect("a port");
         let port = taken.local_addr().expect("an address").port().to_string();

@@ -72,7 +72,9 @@ impl RawConfig {
     /// Returns an address with a higher port. Port 0 stays 0.
     fn shift_port(&self, key: &str, default: &str, by: u16) -> Result<String, ConfigError> {
         let address = self.own.get(key).map_or(default, String::as_str);
-        match split(address) {
+        // An HTTP port may lack its host.
+        let without_host = address.strip_prefix(':').map(|port| (String::new(), port.parse().ok()));
+        match without_host.or_else(|| split(address)) {
             Some((host, Some(0))) => Ok(joined(&host, 0)),
             Some((host, Some(port))) if let Some(shifted) = port.checked_add(by) => Ok(joined(&host, shifted)),
             _ => Err(ConfigError::BadValue(format!("{key} {address} is not HOST:PORT with room for {by} more ports"))),

@@ -22,6 +22,7 @@ pub const EXTERNAL: &str = "EXTERNAL";
 /// Name of the listener for controllers, unless `controller.listener.names` has another.
 const CONTROLLER: &str = "CONTROLLER";
 const EVERY_ADDRESS: &str = "0.0.0.0";
+const LOOPBACK: &str = "127.0.0.1";
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 
 /// A listener for Kafka's clients.
@@ -138,7 +139,7 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
         let login = if of_directory.is_some() { Some(security::login_of_node(given, EXTERNAL)?) } else { None };
         listeners.push(KafkaListener {
             name: EXTERNAL.to_owned(),
-            bind: joined(EVERY_ADDRESS, port),
+            bind: joined(external_bind_host(&host, &listeners), port),
             host,
             port: if port == 0 { None } else { Some(port) },
             follows_client: false,
@@ -148,6 +149,30 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     }
     check_protocol_map(given, &listeners)?;
     Ok(listeners)
+}
+
+/// Whether only this host can reach these listeners. No other port of the node is then opened to the network unasked.
+pub(super) fn are_on_loopback(listeners: &[KafkaListener]) -> bool {
+    listeners.iter().all(|listener| split(&listener.bind).is_some_and(|(host, _)| is_this_host(&host)))
+}
+
+/// Returns the host on which `node.external` listens. A container advertises a loopback address too, but gets the
+/// connections to its published port from the network. So the other listeners decide.
+fn external_bind_host<'a>(advertised: &'a str, others: &[KafkaListener]) -> &'a str {
+    if !is_this_host(advertised) || !are_on_loopback(others) {
+        return EVERY_ADDRESS;
+    }
+    if advertised.parse::<IpAddr>().is_ok() { advertised } else { LOOPBACK }
+}
+
+/// Returns the address of an HTTP port. One without a host, such as `:8080`, is open to the network only if a
+/// listener is.
+pub(super) fn with_host(address: &str, listeners: &[KafkaListener]) -> String {
+    if !address.starts_with(':') {
+        return address.to_owned();
+    }
+    let host = if are_on_loopback(listeners) { LOOPBACK } else { EVERY_ADDRESS };
+    format!("{host}{address}")
 }
 
 /// Where the node listens for clients, apart from `node.external`.
@@ -220,8 +245,9 @@ pub fn other_name(listener: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns the address to listen on for peers, if Kafka's settings contain one.
-pub(super) fn for_peers(given: &RawConfig) -> Result<Option<String>, ConfigError> {
+/// Returns the address to listen on for peers, if Kafka's settings contain one. An entry without a host listens on
+/// `default_host`, or else on all addresses.
+pub(super) fn for_peers(given: &RawConfig, default_host: Option<&str>) -> Result<Option<String>, ConfigError> {
     let listeners = kafka_listeners(given, "listeners")?;
     let Some(listener) = listeners.iter().find(|listener| is_for_peers(given, &listener.name)) else {
         return Ok(None);
@@ -232,7 +258,10 @@ pub(super) fn for_peers(given: &RawConfig) -> Result<Option<String>, ConfigError
             listener.name
         )));
     }
-    Ok(Some(listener.bind()))
+    match default_host {
+        Some(host) if listener.host.is_empty() => Ok(Some(joined(host, listener.port))),
+        _ => Ok(Some(listener.bind())),
+    }
 }
 
 /// Returns the hosts in `listeners` and `advertised.listeners`.
@@ -288,7 +317,7 @@ fn check_reachable(key: &str, host: &str) -> Result<(), ConfigError> {
 }
 
 fn is_this_host(host: &str) -> bool {
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 fn is_every_address(host: &str) -> bool {
@@ -433,6 +462,16 @@ mod tests {
             (&[][..], true, "PLAINTEXT 127.0.0.1:9092 as 127.0.0.1 the same or as reached"),
             (&[every], true, "PLAINTEXT 0.0.0.0:9092 as 127.0.0.1 the same or as reached"),
             (&[("node.kafka", "[::]:9092")], true, "PLAINTEXT [::]:9092 as localhost the same or as reached"),
+            (
+                &[("node.external", "LocalHost:1")],
+                true,
+                "PLAINTEXT 127.0.0.1:9092 as 127.0.0.1 the same or as reached, EXTERNAL 127.0.0.1:1 as LocalHost 1",
+            ),
+            (
+                &[("node.external", "a.example:1")],
+                true,
+                "PLAINTEXT 127.0.0.1:9092 as 127.0.0.1 the same or as reached, EXTERNAL 0.0.0.0:1 as a.example 1",
+            ),
             (&[every], false, "PLAINTEXT 0.0.0.0:9092 as hw-1 the same"),
             (&[every, ("node.advertise", "localhost:1")], true, "PLAINTEXT 0.0.0.0:9092 as localhost 1"),
             (&[every, ("node.advertise", "b.example:1")], false, "PLAINTEXT 0.0.0.0:9092 as b.example 1"),
@@ -469,7 +508,7 @@ mod tests {
         assert_eq!(listeners(&[], &kafka, true).as_deref(), Ok("PLAINTEXT 0.0.0.0:1 as hw-1 the same"));
         let kafka = kafka.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let given = RawConfig { kafka: kafka.into(), ..RawConfig::default() };
-        let error = for_peers(&given).expect_err("a password").to_string();
+        let error = for_peers(&given, None).expect_err("a password").to_string();
         assert!(error.starts_with("listener CONTROLLER uses SASL_PLAINTEXT: nodes know each other by"), "{error}");
     }
 

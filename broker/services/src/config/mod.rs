@@ -195,6 +195,8 @@ impl Config {
         let linger_ms = u64::try_from(GROUP_COORDINATOR_APPEND_LINGER_MS.get(kafka)).ok();
 
         let own = |key: &str| given.own.get(key).map(String::as_str);
+        let http = http_bind("node.http", own("node.http").unwrap_or("127.0.0.1:8080"), 8080, &listeners)?;
+        let registry = own("node.registry").map(|address| http_bind("node.registry", address, 8081, &listeners));
         Ok(Self {
             node_id,
             tls: tls::of_directory(&given)?,
@@ -213,8 +215,8 @@ impl Config {
             listeners,
             security: SecuritySettings::read(&given)?,
             audit: AuditSettings::parse(&keys::AUDIT_TO.get(&given.own), &keys::AUDIT_EVENTS.get(&given.own))?,
-            http: with_port("node.http", own("node.http").unwrap_or("127.0.0.1:8080"), 8080)?,
-            registry: own("node.registry").map(|address| with_port("node.registry", address, 8081)).transpose()?,
+            http,
+            registry: registry.transpose()?,
             http_access: HttpSettings::read(&given)?,
             push: PushSettings::read(&given)?,
             iam_hosts: Destination::read_iam_hosts(&given)?,
@@ -400,7 +402,7 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     let node_id = this.as_ref().map(|node| node.node_id).or(id).unwrap_or(1);
     let peer = match given.own.get("node.peer") {
         Some(peer) => Ok(Some(peer.clone())),
-        None => listeners::for_peers(given).map(|bind| bind.or_else(|| this.as_ref().map(PeerAddress::bind))),
+        None => peer_bind(given, this.as_ref(), &listeners),
     };
 
     if is_alone {
@@ -423,9 +425,24 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     Ok(NodeAddresses { node_id, nodes, peer, future_peer: None, listeners })
 }
 
-fn with_port(key: &str, address: &str, usual_port: u16) -> Result<String, ConfigError> {
-    match address::split(address) {
-        Some((_, Some(_))) => Ok(address.to_owned()),
+/// Returns where a node without `node.peer` listens for its peers. If its clients must be on this host, that is only
+/// the address under which the node is listed.
+fn peer_bind(
+    given: &RawConfig,
+    this: Option<&PeerAddress>,
+    listeners: &[KafkaListener],
+) -> Result<Option<String>, ConfigError> {
+    let Some(this) = this else { return listeners::for_peers(given, None) };
+    let exact_host = listeners::are_on_loopback(listeners).then(|| this.exact_bind_host());
+    let listed = exact_host.map_or_else(|| this.bind(), |host| address::joined(host, this.port));
+    Ok(Some(listeners::for_peers(given, exact_host)?.unwrap_or(listed)))
+}
+
+/// Returns the HOST:PORT of an HTTP port.
+fn http_bind(key: &str, address: &str, usual_port: u16, listeners: &[KafkaListener]) -> Result<String, ConfigError> {
+    let bind = listeners::with_host(address, listeners);
+    match address::split(&bind) {
+        Some((_, Some(_))) => Ok(bind),
         _ => Err(ConfigError::BadValue(format!("{key} {address} is not HOST:PORT, as in 0.0.0.0:{usual_port}"))),
     }
 }
@@ -607,13 +624,32 @@ mod tests {
     #[test]
     fn a_list_of_nodes_opens_a_port_for_peers() {
         let resolved = |list: &str, id: &str| {
-            let own = [("cluster.nodes", list), ("node.id", id)].map(|(key, value)| (key.to_owned(), value.to_owned()));
+            let own = [("cluster.nodes", list), ("node.id", id), ("node.kafka", "0.0.0.0:9092")];
+            let own = own.map(|(key, value)| (key.to_owned(), value.to_owned()));
             Config::resolve(RawConfig { own: BTreeMap::from(own), ..RawConfig::default() }).expect("good")
         };
         let config = resolved("1=a:1,2=b:2", "2");
         assert_eq!((config.node_id, config.nodes.len(), config.peer.as_deref()), (2, 2, Some("0.0.0.0:2")));
         let alone = resolved("2=b:2", "2");
         assert_eq!((alone.node_id, alone.nodes.len(), alone.peer), (2, 0, None));
+    }
+
+    /// A node that served clients only on its own host listened on all addresses for its peers, and in a container
+    /// for HTTP.
+    #[test]
+    fn other_ports_stay_off_the_network_if_the_kafka_port_does() {
+        for (listeners, nodes, peer, http) in [
+            ("PLAINTEXT://127.0.0.1:9092", "1=a:1,2=b:2", "a:1", "127.0.0.1:8080"),
+            ("PLAINTEXT://[::1]:9092,CONTROLLER://:3", "1=localhost:3,2=localhost:4", "127.0.0.1:3", "127.0.0.1:8080"),
+            ("PLAINTEXT://localhost:9092,CONTROLLER://0.0.0.0:3", "1=a:3,2=b:3", "0.0.0.0:3", "127.0.0.1:8080"),
+            ("PLAINTEXT://:9092,CONTROLLER://:3", "1=a:3,2=b:3", "0.0.0.0:3", "0.0.0.0:8080"),
+        ] {
+            let mut given = kafka("listeners", listeners);
+            let own = [("cluster.nodes", nodes), ("node.id", "1"), ("node.http", ":8080")];
+            given.own.extend(own.map(|(key, value)| (key.to_owned(), value.to_owned())));
+            let config = Config::resolve(given).expect("good");
+            assert_eq!((config.peer.as_deref(), config.http.as_str()), (Some(peer), http), "{listeners}");
+        }
     }
 
     #[test]

@@ -121,12 +121,18 @@ impl PeerAddress {
         super::address::joined(&self.host, self.port)
     }
 
+    /// Returns the host to listen on, so that the peer port is open at the listed address and at no other.
+    pub(super) fn exact_bind_host(&self) -> &str {
+        // `localhost` may also be ::1.
+        if self.host.eq_ignore_ascii_case("localhost") { "127.0.0.1" } else { &self.host }
+    }
+
     /// Returns the default address to listen on for peers: the listed IP address, or all addresses if the list has a
     /// name, because in a container a name can resolve to any of them.
     pub fn bind(&self) -> String {
         match self.host.parse::<IpAddr>() {
             Ok(address) => std::net::SocketAddr::new(address, self.port).to_string(),
-            Err(_) if self.host == "localhost" => format!("127.0.0.1:{}", self.port),
+            Err(_) if self.host.eq_ignore_ascii_case("localhost") => format!("127.0.0.1:{}", self.port),
             Err(_) => format!("0.0.0.0:{}", self.port),
         }
     }

@@ -43,7 +43,7 @@ fn is_this_node(given: &RawConfig, node: &PeerAddress, this_host: &str) -> Resul
         || host.eq_ignore_ascii_case("localhost")
         || is_name_of(host, this_host)
         || listeners::own_hosts(given)?.iter().any(|own| own.eq_ignore_ascii_case(host));
-    let own_port = listeners::for_peers(given)?.and_then(|bind| address::split(&bind)?.1);
+    let own_port = listeners::for_peers(given, None)?.and_then(|bind| address::split(&bind)?.1);
     Ok(is_here && own_port.is_none_or(|port| port == node.port))
 }
 
