@@ -244,6 +244,8 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     run(&live, &format!("topic create doomed {TIERED}"), "");
     let url = format!("{}?key=s3cret", endpoint.url());
     run(&live, &format!("subscription create billing -t orders --url {url} -H authorization:s3cret"), "");
+    let secret_url = format!("secret_url={}/s3cret", endpoint.url());
+    run(&live, &format!("subscription create chat -t quiet --set {secret_url}"), "");
     run(&live, "user create ann --new-password-file -", "s3cret\n");
     run(&live, "subscription pause billing", "");
     ["orders", "doomed"].iter().for_each(|topic| drop(run(&live, &format!("produce {topic}"), "one\n")));
@@ -262,7 +264,10 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     let report = object(&rehearsal, &format!("restore {id} --yes"));
     assert_eq!(subjects(&report, "running"), json!([]), "{report}");
     assert_eq!(subjects(&report, "users"), json!(["ann"]));
-    assert_eq!(subjects(&report, "subscriptions"), json!(["billing (headers.authorization, secret, url)"]));
+    assert_eq!(
+        subjects(&report, "subscriptions"),
+        json!(["billing (headers.authorization, secret, url)", "chat (secret, secret_url)"])
+    );
     let folder = format!("{}/{}", id_of(&rehearsal), topic_id(&live, "doomed"));
     assert!(!bucket.files(&folder).is_empty());
     run(&rehearsal, "topic delete doomed --yes", "");
@@ -270,6 +275,11 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     assert_eq!(records(&live, "doomed"), "0:one,");
     wait_for_backup(&live);
     fails(&rehearsal, ERROR, "restore --take-over --yes", &format!("cluster {id} is running"));
+
+    run(&rehearsal, "subscription alter chat --new-secret", "");
+    fails(&rehearsal, ERROR, "subscription resume chat", "lacks secret_url:");
+    run(&rehearsal, &format!("subscription alter chat --set {secret_url}"), "");
+    run(&rehearsal, "subscription resume chat", "");
 
     fails(&rehearsal, ERROR, "subscription resume billing", "lacks headers.authorization, secret, url");
     run(&rehearsal, &format!("subscription alter billing --url {url} --set secret=new"), "");

@@ -179,3 +179,47 @@ fn a_subscription_with_dead_letters_may_come_before_its_topic() {
     fixture.broker.ok(&["produce", "orders", "--create"], "a\n");
     assert_eq!(fixture.delivery(), (false, json!("a")));
 }
+
+/// The URL of a chat's webhook is its only credential. The log and the events had its path, and exports and backups all
+/// of it.
+#[test]
+fn the_path_of_a_url_is_not_logged_and_a_secret_url_is_shown_nowhere() {
+    let fixture = NodeWithEndpoint::new();
+    fixture.create(OK, &["--header-env", "Authorization:TOKEN"]);
+    let logged = || format!("{:?} {}", fixture.broker.process.log(), fixture.run(OK, &["cluster", "events"]).text());
+    let origin = format!("url=http://{}", fixture.endpoint.address());
+    wait::until("the change is logged", DEADLINE, || logged().contains(&origin));
+
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let path = file.path().to_str().expect("text");
+    std::fs::write(path, &fixture.url).expect("writes");
+    fixture.run(OK, &["subscription", "alter", "billing", "--url-file", path]);
+    fixture.broker.ok(&["produce", "orders"], "a\n");
+    assert_eq!(fixture.delivery(), (true, json!("a")), "the same URL keeps its headers");
+    let refused = fixture.run(ERROR, &["subscription", "alter", "billing", "--url", &fixture.url]).stderr;
+    assert!(refused.contains("its URL is secret"), "{refused}");
+
+    let exported = fixture.run(OK, &["export"]).text().to_owned();
+    let listed = fixture.run(OK, &["subscription", "list"]).text().to_owned();
+    let shown = format!("{} {} {listed} {exported} {refused}", logged(), fixture.describe());
+    assert!(!shown.contains(&fixture.url), "{shown}");
+    assert_eq!(fixture.apply(OK, &exported, &["--prune", "settings"]).text(), "");
+
+    // `run` checks that no output has this token.
+    std::fs::write(path, format!("{}/t0ken", fixture.url)).expect("writes");
+    let declared = |url: &str| format!("[subscriptions.billing]\ntopics = ['orders']\nurl = {url}\n");
+    let secret = declared(&format!("{{ value_file = '{path}' }}"));
+    assert!(
+        fixture.apply(ERROR, &secret, &["--reset-passwords"]).stderr.contains("would remove headers.authorization")
+    );
+    fixture.apply(OK, &secret, &["--reset-passwords", "--prune", "settings"]);
+    fixture.broker.ok(&["produce", "orders"], "b\n");
+    assert_eq!(fixture.delivery(), (false, json!("b")));
+    assert_eq!(fixture.endpoint.calls().pop().expect("a call").path, "/orders/t0ken");
+    assert!(!logged().contains("t0ken"));
+
+    fixture.apply(OK, &declared(&format!("'{}'", fixture.url)), &[]);
+    assert_eq!(fixture.describe()["url"], json!(fixture.url));
+    fixture.apply(OK, &secret, &[]);
+    assert_eq!(fixture.describe()["url"], Value::Null);
+}

@@ -13,6 +13,8 @@ use crate::{units, wording};
 pub const SUBSCRIPTION_TOPIC_SETTING: &str = "dead_letter";
 /// What the names of the settings for fixed headers begin with.
 pub const HEADERS: &str = "headers.";
+/// The setting that takes the place of `url` if the endpoint's address is a credential.
+pub const SECRET_URL: &str = "secret_url";
 /// How long the coordinator may take to learn of a pause, and the controller to take the request to resume.
 const RETRY_TIME: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);

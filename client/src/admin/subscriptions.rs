@@ -61,7 +61,7 @@ pub struct SubscriptionSetting {
     pub value: Option<String>,
     /// Whether nobody has set it.
     pub is_default: bool,
-    /// Whether it can be replaced but never read, as `secret` and `headers.NAME`.
+    /// Whether it can be replaced but never read, as `secret`, `secret_url` and `headers.NAME`.
     pub is_secret: bool,
 }
 
@@ -105,7 +105,8 @@ impl fmt::Debug for AlteredSubscription {
 
 impl Admin {
     /// Creates a subscription, or with `dry_run` only checks it. It needs the settings `topics`, separated by commas, and
-    /// `url`. Fails with [`ErrorCode::DuplicateResource`](crate::ErrorCode) if a subscription or a group has the name.
+    /// `url`, or `secret_url` for a URL that nobody may read.
+    /// Fails with [`ErrorCode::DuplicateResource`](crate::ErrorCode) if a subscription or a group has the name.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};

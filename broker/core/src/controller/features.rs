@@ -67,6 +67,8 @@ const UPTIME_LEVEL: i16 = 17;
 /// The level from which on followers rely on their leader to correct the timestamp in the header of each batch. Older
 /// releases would not look into compressed batches.
 const VALIDATED_BATCHES_LEVEL: i16 = 17;
+/// The level from which on the URL of a subscription can be secret. Older releases would deliver nothing for it.
+const SECRET_URLS_LEVEL: i16 = 17;
 /// The newest level of this release.
 const HIGHEST_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
@@ -253,6 +255,11 @@ impl Image {
     /// Whether all brokers validate the records of every produced batch.
     pub(crate) fn has_validated_batches(&self) -> bool {
         self.has_formats(VALIDATED_BATCHES_LEVEL)
+    }
+
+    /// Whether all brokers know subscriptions with a secret URL.
+    pub(super) fn has_secret_urls(&self) -> bool {
+        self.has_formats(SECRET_URLS_LEVEL)
     }
 
     /// Whether all brokers know time marks.

@@ -146,7 +146,7 @@ export type GroupDetails = {
 export type NewOffset = { topic: string; partition: number; old: string | null; offset: string };
 
 export type DeliveryState = "delivering" | "paused" | "unknown" | "backing_off" | "blocked" | "stopped";
-type SubscriptionSummary = { name: string; state: DeliveryState; topics: string[]; url: string; owner: string };
+type SubscriptionSummary = { name: string; state: DeliveryState; topics: string[]; url: string | null; owner: string };
 export type Subscription = SubscriptionSummary & Lag;
 export type SubscriptionPartition = GroupPartition & {
   /** It is missing if the leader has not answered. */

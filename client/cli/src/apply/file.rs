@@ -54,7 +54,7 @@ pub(super) enum SecretKind {
     Password,
     /// The secret with which a subscription signs its requests.
     Signing,
-    /// The value of a subscription's header.
+    /// The value of a subscription's header, or its secret URL.
     Header,
 }
 

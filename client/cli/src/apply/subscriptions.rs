@@ -1,12 +1,12 @@
 //! Push subscriptions in a file: reading them, comparing them with the cluster's, and printing them.
 //!
-//! Nodes do not reveal the secret or the values of headers. So a file only says where they come from, and they are set when
-//! the cluster lacks them.
+//! Nodes do not reveal the secret, a secret URL or the values of headers. So a file only says where they come from, and
+//! they are set when the cluster lacks them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::admin::{Admin, Subscription};
-use highwater_common::subscription::{self, HEADERS};
+use highwater_common::subscription::{self, HEADERS, SECRET_URL};
 
 use super::change::Detail;
 use super::document::{Entry, Mistake, quoted};
@@ -26,9 +26,9 @@ const HIDDEN: &str = "(secret)";
 /// A subscription of a file.
 pub(super) struct WantedSubscription {
     pub(super) at: usize,
-    /// With the topics and the URL.
+    /// With the topics, and the URL unless it is secret.
     pub(super) settings: Settings,
-    /// The secret and the headers, by the names of their settings. One without a source must exist.
+    /// The secret, a secret URL and the headers, by the names of their settings. One without a source must exist.
     secrets: BTreeMap<String, (usize, Option<Password>)>,
 }
 
@@ -63,9 +63,14 @@ impl WantedSubscription {
         let names = topics.one_or_more()?.iter().map(Entry::name).collect::<Result<Vec<_>, _>>()?;
         let names: BTreeSet<&str> = names.iter().flat_map(|names| names.split(',')).map(str::trim).collect();
         settings.insert(TOPICS.to_owned(), (topics.at, Vec::from_iter(names).join(",")));
-        settings.insert(URL.to_owned(), (url.at, url.name()?));
 
         let mut secrets = BTreeMap::new();
+        if url.is_table() {
+            let source = Password::parse(&url, SecretKind::Header, url.fields(["value_env", "value_file"])?)?;
+            secrets.insert(SECRET_URL.to_owned(), (url.at, source));
+        } else {
+            settings.insert(URL.to_owned(), (url.at, url.name()?));
+        }
         if let Some(source) = Password::parse(entry, SecretKind::Signing, [variable, file])? {
             secrets.insert(SECRET.to_owned(), (entry.at, Some(source)));
         }
@@ -104,13 +109,23 @@ impl WantedSubscription {
         }
 
         let own = now.iter().flat_map(|now| &now.settings).filter(|setting| !setting.is_default);
-        let has_new_url = difference.settings.iter().any(|(name, _)| name == URL);
+        let has_secret_url = own.clone().any(|setting| setting.name == SECRET_URL);
+        let has_new_url = match self.secrets.get(SECRET_URL) {
+            // A secret URL cannot be compared, so each one that is sent counts as new.
+            Some((_, source)) => !has_secret_url || (source.is_some() && arguments.reset_passwords),
+            None => difference.settings.iter().any(|(name, _)| name == URL),
+        };
+        if has_secret_url && self.settings.contains_key(URL) {
+            difference.add(SECRET_URL, Some(HIDDEN), None, None);
+        }
+
         for (name, (at, source)) in &self.secrets {
             let exists = own.clone().any(|setting| setting.name == *name);
             let is_kept = exists && (name == SECRET || !has_new_url);
             let value = match source {
                 Some(source) if !is_kept || arguments.reset_passwords => source.read(&arguments.file),
                 _ if is_kept => continue,
+                _ if name == SECRET_URL => Err("a new secret url needs value_env or value_file".to_owned()),
                 _ => Err("a new header, and each header after a new url, needs value_env or value_file".to_owned()),
             };
             let value = value.map_err(|why| Mistake::new(*at, format!("{name}: {why}")))?;
@@ -119,7 +134,7 @@ impl WantedSubscription {
 
         for setting in own {
             let is_named = self.settings.contains_key(&setting.name) || self.secrets.contains_key(&setting.name);
-            if is_named || setting.name == SECRET || setting.name == START {
+            if is_named || [SECRET, START, URL, SECRET_URL].contains(&setting.name.as_str()) {
                 continue;
             }
             if arguments.prune.contains(&Prune::Settings) {
@@ -145,7 +160,7 @@ fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
     let mut settings = Settings::new();
     for leaf in table.leaves()? {
         let name = leaf.key.trim().to_lowercase();
-        if [TOPICS, URL, SECRET].contains(&name.as_str()) || name.starts_with(HEADERS) {
+        if [TOPICS, URL, SECRET_URL, SECRET].contains(&name.as_str()) || name.starts_with(HEADERS) {
             return Err(leaf.mistake("write topics, url, secret_env and headers beside the settings, not among them"));
         }
         let value = subscription::setting(&name, &leaf.exact()?).map_err(|why| Mistake::new(leaf.at, why))?;
@@ -165,12 +180,15 @@ fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
 /// Returns the lines of a subscription's table.
 pub(super) fn lines(subscription: &Subscription) -> String {
     let topics: Vec<String> = subscription.topics().into_iter().map(quoted).collect();
-    let url = quoted(subscription.setting(URL).unwrap_or_default());
+    let url = match subscription.setting(URL) {
+        Some(url) => quoted(url),
+        None => "{} # To create it with this secret URL, add value_env or value_file.".to_owned(),
+    };
     let mut lines = format!("topics = [{}]\nurl = {url}\n", topics.join(", "));
     for setting in subscription
         .settings
         .iter()
-        .filter(|setting| !setting.is_default && setting.name != TOPICS && setting.name != URL)
+        .filter(|setting| !setting.is_default && ![TOPICS, URL, SECRET_URL].contains(&setting.name.as_str()))
     {
         lines += &match (&setting.value, setting.name.strip_prefix(HEADERS)) {
             (Some(value), _) => format!("settings.{} = {}\n", quoted(&setting.name), quoted(value)),

@@ -2,6 +2,7 @@
 
 use highwater_client::admin::{Admin, AlteredSubscription};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
+use highwater_common::subscription::{HEADERS, SECRET_URL};
 use highwater_protocol::subscription::NEW_SECRET;
 use serde_json::json;
 
@@ -13,7 +14,8 @@ use crate::output;
 const EXAMPLES: &str = "\
 Examples:
   highwater subscription create billing --topic orders --url https://billing.example/orders --dead-letter orders.failed
-  highwater subscription create audit --topic orders --url https://audit.example --start earliest --header-env Authorization:TOKEN";
+  highwater subscription create audit --topic orders --url https://audit.example --start earliest --header-env Authorization:TOKEN
+  highwater subscription create chat --topic alerts --url-env SLACK_WEBHOOK";
 
 /// Arguments of `subscription create`.
 #[derive(clap::Args, Clone, Debug)]
@@ -61,8 +63,10 @@ pub(super) async fn create(CreateArguments { change, start }: CreateArguments) -
     if start.is_some() {
         settings.add("start", start)?;
     }
-    if settings.get("topics").is_none() || settings.get("url").is_none() {
-        return Err(Failure::Usage("a subscription needs --topic and --url".to_owned()));
+    if settings.get("topics").is_none() || settings.get("url").or(settings.get(SECRET_URL)).is_none() {
+        return Err(Failure::Usage(
+            "a subscription needs --topic and --url; for a secret URL, use --url-file or --url-env".to_owned(),
+        ));
     }
 
     let admin = change.connect.client().await?.admin();
@@ -92,7 +96,8 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
     let altered = with_dead_letter_topic(&admin, &change.name, &settings, change.dry_run, alter).await?;
 
     if let Some(altered) = &altered {
-        for dropped in altered.changed.iter().filter(|name| !settings.0.contains_key(*name)) {
+        let headers = altered.changed.iter().filter(|name| name.starts_with(HEADERS));
+        for dropped in headers.filter(|name| !settings.0.contains_key(*name)) {
             eprintln!("a new URL removes {dropped}: set it again if the new endpoint needs it");
         }
     }

@@ -48,7 +48,7 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
                 state(subscription).name().to_owned(),
                 output::or_dash(lag),
                 subscription.topics().join(","),
-                subscription.setting("url").unwrap_or_default().to_owned(),
+                subscription.setting("url").unwrap_or("(secret)").to_owned(),
             ]);
         }
     }

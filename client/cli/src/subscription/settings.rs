@@ -23,6 +23,12 @@ pub(super) struct Flags {
     /// Send them to this endpoint, which the setting push.allow of the nodes must list.
     #[arg(long)]
     url: Option<String>,
+    /// Send them to the URL in this file, and keep it secret; - is standard input.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "url_env"])]
+    url_file: Option<PathBuf>,
+    /// Send them to the URL in this variable, and keep it secret.
+    #[arg(long, value_name = "VARIABLE", conflicts_with = "url")]
+    url_env: Option<String>,
     /// Write records that keep failing to this topic, and create it if it is missing (default: retry them for ever).
     #[arg(long, value_name = "TOPIC")]
     dead_letter: Option<String>,
@@ -95,10 +101,13 @@ impl Flags {
         let milliseconds = |duration: Option<Duration>| duration.map(|duration| duration.as_millis().to_string());
         let secret_of_file = self.secret_file.as_deref().map(password::read).transpose()?;
         let secret_of_variable = self.secret_env.as_deref().map(|name| variable("--secret-env", name)).transpose()?;
+        let url_of_file = self.url_file.as_deref().map(password::read).transpose()?;
+        let url_of_variable = self.url_env.as_deref().map(|name| variable("--url-env", name)).transpose()?;
         let mut settings = SubscriptionSettings::default();
         for (name, value) in [
             ("topics", (!self.topics.is_empty()).then(|| self.topics.join(","))),
             ("url", self.url.clone()),
+            (subscription::SECRET_URL, url_of_file.or(url_of_variable)),
             (SUBSCRIPTION_TOPIC_SETTING, self.dead_letter.clone()),
             ("batch.max_records", self.batch.map(|records| records.to_string())),
             ("batch.window_ms", milliseconds(self.window)),

@@ -6,12 +6,15 @@ use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
 use super::endpoint::{SECRET_BYTES, secret_of};
-use super::settings::{SECRET, URL, is_public_setting};
+use super::settings::{SECRET, SECRET_URL, URL, is_public_setting};
 use super::{Subscription, SubscriptionChange};
 use crate::rejection::Rejection;
 
+/// Stands in for a secret URL. Nothing is sent there, because it counts as missing.
+const NO_URL: &str = "https://restored.invalid";
+
 impl Subscription {
-    /// Returns it as a restore creates it: paused, and without the secret, the headers and the query of its URL.
+    /// Returns it as a restore creates it: paused, and without its secret settings and the query of its URL.
     pub(in crate::controller) fn without_secrets(&self) -> SubscriptionChange {
         let mut saved = Self { is_paused: true, revision: 1, replaced_secret: None, ..self.clone() };
         saved.missing.extend(saved.given.extract_if(.., |name, _| !is_public_setting(name)).map(|(name, _)| name));
@@ -20,6 +23,9 @@ impl Subscription {
         {
             url.truncate(query);
             saved.missing.insert(URL.to_owned());
+        }
+        if self.given.contains_key(SECRET_URL) {
+            saved.given.insert(SECRET_URL.to_owned(), NO_URL.to_owned());
         }
         // The settings are not valid without a secret. This one signs nothing, because it counts as missing.
         saved.given.insert(SECRET.to_owned(), secret_of(&[0; SECRET_BYTES]));
@@ -47,7 +53,8 @@ impl Subscription {
         }
         // A new URL drops the headers, also those that were just given back.
         let dropped = old.given.keys().filter(|name| !self.given.contains_key(*name));
-        old.missing.iter().chain(dropped).filter(|name| !named.contains(*name)).cloned().collect()
+        let is_given = |name: &str| named.contains(name) || (name == URL && named.contains(SECRET_URL));
+        old.missing.iter().chain(dropped).filter(|name| !is_given(name)).cloned().collect()
     }
 
     /// Rejects a subscription that would run without its secrets.

@@ -8,7 +8,9 @@ use highwater_protocol::subscription::NEW_SECRET;
 use uuid::Uuid;
 
 use super::endpoint::{SECRET_BYTES, secret_of};
-use super::settings::{DeliverySettings, HEADERS, SECRET, START, URL, normalized, topics_of, value_of};
+use super::settings::{
+    DeliverySettings, HEADERS, SECRET, SECRET_URL, START, URL, normalized, topics_of, url_of, value_of,
+};
 use super::{Owner, OwnerState, Subscription, check_name, exists};
 use crate::config::Settings;
 use crate::controller::image::Image;
@@ -119,15 +121,19 @@ impl Edit<'_> {
         }
 
         let mut given = old.clone();
-        // Headers are credentials for one endpoint. A user who alters the subscription must not get them sent elsewhere.
-        if changes.get(URL).is_some_and(|url| url.as_ref() != old.get(URL)) {
-            given.retain(|name, _| !name.starts_with(HEADERS));
+        // A secret URL replaces a public one. The other way round, the client has to remove the secret one itself.
+        if changes.get(SECRET_URL).is_some_and(Option::is_some) {
+            given.remove(URL);
         }
-        for (name, value) in changes {
+        for (name, value) in &changes {
             match value {
-                Some(value) => given.insert(name, value),
-                None => given.remove(&name),
+                Some(value) => given.insert(name.clone(), value.clone()),
+                None => given.remove(name),
             };
+        }
+        // Headers are credentials for one endpoint. A user who alters the URL must not get them sent elsewhere.
+        if url_of(&given) != url_of(old) {
+            given.retain(|name, _| !name.starts_with(HEADERS) || changes.contains_key(name));
         }
 
         let needs_secret = given.get(SECRET).is_none_or(|secret| secret.eq_ignore_ascii_case(NEW_SECRET));

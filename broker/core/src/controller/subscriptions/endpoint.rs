@@ -55,8 +55,8 @@ pub(super) fn secret_of(key: &[u8; SECRET_BYTES]) -> String {
     format!("{SECRET_PREFIX}{}", STANDARD.encode(key))
 }
 
-pub(super) fn parse_url(text: &str) -> Result<Uri, String> {
-    checked_url(text).map_err(|why| format!("url: {why}"))
+pub(super) fn parse_url(setting: &str, text: &str) -> Result<Uri, String> {
+    checked_url(text).map_err(|why| format!("{setting}: {why}"))
 }
 
 fn checked_url(text: &str) -> Result<Uri, &'static str> {
@@ -89,12 +89,13 @@ fn checked_url(text: &str) -> Result<Uri, &'static str> {
     Ok(url)
 }
 
-/// Returns a URL for logs. Its query often holds a key, and a URL that is not valid may hold anything.
-pub fn without_query(url: &str) -> &str {
-    let url = url.trim();
-    match parse_url(url) {
-        Ok(_) => url.split_once('?').map_or(url, |(before, _)| before),
-        Err(_) => "(invalid)",
+/// Returns the scheme, host and port of a URL, for logs. Its path and its query often hold a key, and a URL that is not
+/// valid may hold anything.
+pub fn origin_of(url: &str) -> String {
+    let parts = checked_url(url.trim()).map(Uri::into_parts).unwrap_or_default();
+    match parts.scheme.zip(parts.authority) {
+        Some((scheme, authority)) => format!("{scheme}://{authority}"),
+        None => "(invalid)".to_owned(),
     }
 }
 

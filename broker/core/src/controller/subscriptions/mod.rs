@@ -21,13 +21,13 @@ use highwater_protocol::user_group::TokenGroups;
 use uuid::Uuid;
 
 pub use self::edit::{Edit, Edited};
-pub use self::endpoint::{SECRET_BYTES, SigningKey, without_query};
+pub use self::endpoint::{SECRET_BYTES, SigningKey, origin_of};
 pub use self::letter_owner::LETTER_OWNER;
 pub use self::owner_state::OwnerState;
 pub(super) use self::owner_state::pause_those_of;
 use self::settings::DEAD_LETTER;
 pub use self::settings::{
-    DeliverySettings, Exhausted, Order, PayloadFormat, Retry, START, SettingValue, URL, is_public_setting,
+    DeliverySettings, Exhausted, Order, PayloadFormat, Retry, SECRET_URL, START, SettingValue, URL, is_public_setting,
 };
 pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
 use super::change::{Change, Kind};
@@ -148,6 +148,11 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     if settings.decodes && !image.has_registry() {
         let message =
             "as=schema needs highwater.version 7: upgrade all nodes, then run `highwater cluster upgrade finish`";
+        return Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()));
+    }
+    if new.given.contains_key(SECRET_URL) && !image.has_secret_urls() {
+        let message =
+            "a secret URL needs highwater.version 17: upgrade all nodes, then run `highwater cluster upgrade finish`";
         return Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()));
     }
     new.check_secrets()?;

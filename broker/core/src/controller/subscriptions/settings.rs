@@ -13,6 +13,8 @@ use crate::rejection::Rejection;
 
 /// The setting with the endpoint.
 pub const URL: &str = "url";
+/// The setting that takes the place of [`URL`] if the endpoint's address is a credential.
+pub const SECRET_URL: &str = "secret_url";
 /// The setting that says where new topics of a subscription begin.
 pub const START: &str = "start";
 pub(super) const TOPICS: &str = "topics";
@@ -165,14 +167,14 @@ impl DeliverySettings {
         let topics = topics_of(given);
         check_topics(&topics)?;
 
-        let url = given.get(URL).ok_or("url is missing: name the endpoint, as in https://billing.example/orders")?;
+        let url = endpoint(given)?;
         let order =
             word(given, "order", &[("key", Order::Key), ("partition", Order::Partition), ("none", Order::None)])?;
         let lanes = size(given, "lanes", 1..=64)?;
         let outcomes = [("dead_letter", Exhausted::DeadLetter), ("block", Exhausted::Block), ("drop", Exhausted::Drop)];
         let headers = given.iter().filter_map(|(name, value)| Some(parse_header(name.strip_prefix(HEADERS)?, value)));
         let settings = Self {
-            url: parse_url(url)?,
+            url,
             reads_committed: word(given, "isolation", &[("read_committed", true), ("read_uncommitted", false)])?,
             max_records: size(given, MAX_RECORDS, 1..=2000)?,
             max_bytes: size(given, "batch.max_bytes", 1..=6 << 20)?,
@@ -278,7 +280,7 @@ impl Retry {
 
 /// Whether the value of a setting may be shown. That of an unknown one may be a secret under a misspelt name.
 pub fn is_public_setting(name: &str) -> bool {
-    is_known(name) && name != SECRET && !name.starts_with(HEADERS)
+    is_known(name) && name != SECRET && name != SECRET_URL && !name.starts_with(HEADERS)
 }
 
 /// Returns a setting in the form in which it is stored. An empty value is none.
@@ -307,6 +309,23 @@ pub(super) fn normalized(name: &str, value: Option<&str>) -> Result<(String, Opt
         None => String::new(),
     };
     Ok((name, Some(value).filter(|value| !value.is_empty())))
+}
+
+fn endpoint(given: &Settings) -> Result<Uri, String> {
+    match (given.get(URL), given.get(SECRET_URL)) {
+        (Some(url), None) => parse_url(URL, url),
+        (None, Some(url)) => parse_url(SECRET_URL, url),
+        (None, None) => Err("url is missing: name the endpoint, as in https://billing.example/orders".to_owned()),
+        (Some(_), Some(_)) => Err(format!(
+            "url would be shown to all who see the subscription, but its URL is secret: set only {SECRET_URL} \
+             (--url-file or --url-env), or unset {SECRET_URL} in the same change"
+        )),
+    }
+}
+
+/// Returns the URL, whether or not it is secret.
+pub(super) fn url_of(given: &Settings) -> Option<&String> {
+    given.get(URL).or(given.get(SECRET_URL))
 }
 
 pub(super) fn topics_of(given: &Settings) -> Vec<String> {
@@ -345,13 +364,16 @@ fn has_fixed_name(name: &str) -> bool {
 }
 
 fn is_known(name: &str) -> bool {
-    has_fixed_name(name) || name.starts_with(HEADERS) || filter_kind(name).is_some()
+    has_fixed_name(name) || name == SECRET_URL || name.starts_with(HEADERS) || filter_kind(name).is_some()
 }
 
 fn unknown(name: &str) -> String {
     let fixed: Vec<&str> = DEFAULTS.iter().map(|(name, _)| *name).collect();
     let filters = KINDS.join(", filter.");
-    format!("unknown setting {name}: a subscription has {}, headers.NAME, filter.{filters}", fixed.join(", "))
+    format!(
+        "unknown setting {name}: a subscription has {}, {SECRET_URL}, headers.NAME, filter.{filters}",
+        fixed.join(", ")
+    )
 }
 
 /// Returns the kind of condition of a setting such as `filter.where` or `filter.where.2`.

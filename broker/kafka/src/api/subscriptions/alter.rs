@@ -5,7 +5,7 @@ use std::sync::Arc;
 use highwater_client::embedded::explain_denial;
 use highwater_core::controller::Request;
 use highwater_core::controller::subscriptions::{
-    self, CONFLICT, Edit, Edited, SECRET_BYTES, URL, is_public_setting, not_found, without_query,
+    self, CONFLICT, Edit, Edited, SECRET_BYTES, SECRET_URL, URL, is_public_setting, not_found, origin_of,
 };
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -119,7 +119,7 @@ async fn edit(
     if let Some(topic) = &settings.dead_letter {
         context.require_as_owner(Operation::Write, Resource::Topic(topic))?;
     }
-    if edited.changed.iter().any(|name| name == URL) {
+    if edited.changed.iter().any(|name| name == URL || name == SECRET_URL) {
         shell.endpoints.check(&settings.url).await.map_err(|why| Rejection::new(ErrorCode::PolicyViolation, why))?;
     }
     subscriptions::check(&image, new)?;
@@ -172,7 +172,7 @@ fn without_secrets(AlteredSetting { name, value }: &AlteredSetting) -> String {
     let mut words = name.split(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character));
     let shown = words.next().unwrap_or_default();
     match value {
-        Some(url) if name == URL => format!("{URL}={}", without_query(url)),
+        Some(url) if name == URL => format!("{URL}={}", origin_of(url)),
         Some(value) if is_public_setting(&name) => format!("{shown}={value}"),
         Some(_) => format!("{shown}=(hidden)"),
         None => shown.to_owned(),

@@ -110,7 +110,7 @@ function SettingButtons({ name, setting }: { name: string; setting: Setting }) {
       </Action>
     );
   }
-  const isRequired = ["topics", "url"].includes(setting.name);
+  const isRequired = ["topics", "url", "secret_url"].includes(setting.name);
   return (
     <FormAction
       label="Edit"
@@ -127,7 +127,7 @@ function SettingButtons({ name, setting }: { name: string; setting: Setting }) {
         required={isRequired}
         hint={!isRequired && "Without a value, the setting gets its default or is removed."}
       />
-      {setting.name === "url" && <p>A new URL removes the fixed headers.</p>}
+      {["url", "secret_url"].includes(setting.name) && <p>A new URL removes the fixed headers.</p>}
       <p>{NEW_OWNER}</p>
     </FormAction>
   );
@@ -184,7 +184,8 @@ function Buttons({ subscription }: Props) {
 export function SubscriptionPage({ name, tab = "delivery" }: { name: string; tab?: string }) {
   const loaded = useLoad("subscription", { name }, 2000);
   const { data } = loaded;
-  const about = data && `${data.topics.join(", ")} → ${data.url} · with the permissions of ${data.owner}`;
+  const about =
+    data && `${data.topics.join(", ")} → ${data.url ?? "a secret URL"} · with the permissions of ${data.owner}`;
   return (
     <>
       <Heading title={name} parent="Subscriptions" about={about}>

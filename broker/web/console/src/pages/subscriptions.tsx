@@ -27,6 +27,10 @@ const FORMS = [
   ["", "As stored"],
   ["schema", "Decoded with schemas"],
 ];
+const VISIBILITIES = [
+  ["url", "All who see the subscription"],
+  ["secret_url", "Nobody: it is a secret"],
+];
 const ORDERS = [
   ["key", "By key"],
   ["partition", "By partition"],
@@ -64,7 +68,8 @@ export function Secret({ secret, close }: { secret: string; close: () => void })
 
 function Create({ close }: { close: () => void }) {
   const [created, setCreated] = useState<{ name: string; secret: string }>();
-  const create = async ({ name: typed = "", settings: more, ...fields }: Values) => {
+  const create = async ({ name: typed = "", settings: more, url, visibility = "url", ...rest }: Values) => {
+    const fields = { ...rest, [visibility]: url };
     const further = pairsOf(more);
     const own = Object.entries(fields).filter(([name, value]) => value && !further.some(([other]) => other === name));
     const name = typed.trim();
@@ -85,6 +90,7 @@ function Create({ close }: { close: () => void }) {
         required
         hint="The nodes send only to addresses that their setting push.allow lists."
       />
+      <Choice label="Show the address to" name="visibility" options={VISIBILITIES} />
       <div class="row">
         <Choice label="Start at" name="start" options={STARTS} />
         <Choice label="Order" name="order" options={ORDERS} />
@@ -108,7 +114,7 @@ const COLUMNS: Column<Subscription>[] = [
     cell: ({ name, topics, url }) => (
       <>
         <Name path={["subscriptions", name]} />
-        <small>{`${topics.join(", ")} → ${url}`}</small>
+        <small>{`${topics.join(", ")} → ${url ?? "a secret URL"}`}</small>
       </>
     ),
   },
@@ -138,7 +144,7 @@ export function SubscriptionsPage() {
           <Card>
             <Table
               sortedBy="Lag in records"
-              rows={subscriptions.filter(({ name, url, topics }) => matches(filter, name, url, ...topics))}
+              rows={subscriptions.filter(({ name, url, topics }) => matches(filter, name, url ?? "", ...topics))}
               columns={COLUMNS}
               id={({ name }) => name}
               empty={filter ? "No subscription matches the filter." : "There are no subscriptions yet."}
