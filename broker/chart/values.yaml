@@ -143,6 +143,10 @@ metrics:
   serviceMonitor:
     enabled: false
     interval: 30s
+    # With TLS, metrics have the names of topics and groups only if Prometheus logs in. Set SECRET/KEY of its password, and let
+    # `declared` create the user with `describe` on `cluster`.
+    passwordSecret: ""
+    user: prometheus
     labels: {}
   prometheusRule:
     enabled: false

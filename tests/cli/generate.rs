@@ -61,6 +61,8 @@ fn options_reach_the_files() {
         (&["compose", "--bucket", "file:///mnt/b"], &["\"/mnt/b:/mnt/b\"", "REMOTE_BUCKET: \"file:///mnt/b\""]),
         (&["systemd", "--bucket", "s3://b", "--region", "EU-west-1"], &["REGION=EU-west-1\n", "\nEnvironmentFile="]),
         (&["systemd"], &["serve --config /etc/highwater/highwater.toml\n"]),
+        (&["prometheus-scrape", "--nodes", "a,[::1],b:1"], &["targets: [\"a:8080\", \"[::1]:8080\", \"b:1\"]"]),
+        (&["prometheus-scrape", "--nodes", "a", "--tls"], &["scheme: https", "username: \"prometheus\""]),
         (&["prometheus-alerts", "--job", "shop/kafka"], &["up{job=\"shop/kafka\"} == 0"]),
     ] {
         let text = generate(arguments);
@@ -116,13 +118,16 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
             .collect();
         assert!(metrics.len() >= 10, "the metrics were found: {metrics:?}");
         for metric in metrics {
-            // This node has no peer, no mirror, no subscription, no group member, and no record that has failed in a queue.
+            // This node has no peer, mirror, subscription or group member, and no failed or deleted record.
             let has_none = [
                 "highwater_peer_silent",
                 "highwater_mirror_",
                 "highwater_queue_",
                 "highwater_subscription_",
                 "highwater_consumergroup_lag_without_commit",
+                "highwater_consumergroup_deleted_offsets",
+                // Only a chart reads it, and only a caller with a login gets it.
+                "kafka_topic_partition_leader",
             ];
             let sample = if has_none.iter().any(|start| metric.starts_with(start)) {
                 format!("# TYPE {metric}")

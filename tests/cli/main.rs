@@ -25,6 +25,7 @@ mod names;
 mod on_behalf;
 mod pipes;
 mod prefix_limits;
+mod privacy;
 mod queues;
 mod quotas;
 mod records;

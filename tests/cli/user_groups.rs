@@ -18,7 +18,7 @@ const WITH_ACLS: [(&str, &str); 3] = [
     ("offsets.topic.num.partitions", "1"),
 ];
 
-fn start(settings: &[(&str, &str)]) -> LoginNode {
+pub(crate) fn start(settings: &[(&str, &str)]) -> LoginNode {
     LoginNode::start(&[&WITH_ACLS[..], &[("cluster.topics", "t:1:1")], settings].concat())
 }
 
@@ -28,7 +28,7 @@ fn run(bootstrap: &str, code: i32, command: &str) -> CommandOutput {
     done
 }
 
-fn as_admin(node: &LoginNode, command: &str) -> String {
+pub(crate) fn as_admin(node: &LoginNode, command: &str) -> String {
     run(&node.address("INSIDE").to_string(), OK, command).text().to_owned()
 }
 

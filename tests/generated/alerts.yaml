@@ -130,14 +130,12 @@ tests:
       - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
         eval_time: 45m
         exp_samples: [{ labels: '{alertname="HighwaterArchiveBehind",topic="b"}', value: 1 }]
-  # Retention has passed the archive of b, and has only reached that of a.
+  # Retention has passed the archive of b, and a group that is no archive.
   - interval: 1m
     input_series:
       - { series: 'up{job="highwater",instance="a"}', values: 1x20 }
-      - { series: 'kafka_consumergroup_current_offset{job="highwater",instance="a",consumergroup="highwater-archive.a.1",topic="a",partition="0"}', values: 9x20 }
-      - { series: 'kafka_consumergroup_current_offset{job="highwater",instance="a",consumergroup="highwater-archive.b.2",topic="b",partition="0"}', values: 8x20 }
-      - { series: 'kafka_topic_partition_oldest_offset{job="highwater",instance="b",topic="a",partition="0"}', values: 9x20 }
-      - { series: 'kafka_topic_partition_oldest_offset{job="highwater",instance="b",topic="b",partition="0"}', values: 9x20 }
+      - { series: 'highwater_consumergroup_deleted_offsets{job="highwater",instance="a",consumergroup="billing",topic="a"}', values: 1x20 }
+      - { series: 'highwater_consumergroup_deleted_offsets{job="highwater",instance="a",consumergroup="highwater-archive.b.2",topic="b"}', values: 1x20 }
     promql_expr_test:
       - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -163,3 +161,59 @@ tests:
           - { labels: '{alertname="HighwaterMirrorBehind"}', value: 1 }
           - { labels: '{alertname="HighwaterMirrorBlocked"}', value: 1 }
           - { labels: '{alertname="HighwaterMirrorMissedRecords"}', value: 1 }
+  # What a secured node shows without a login. Every alert that reads a metric with names still fires.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_partition_serving{job="highwater",instance="a"}', values: 0x30 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_prefix_disk_bytes{job="highwater",instance="a"}', values: 85x21 99x8 }
+      - { series: 'highwater_prefix_disk_max_bytes{job="highwater",instance="a"}', values: 100x30 }
+      - { series: 'highwater_prefix_schema_bytes{job="highwater",instance="a"}', values: 90x30 }
+      - { series: 'highwater_prefix_schema_max_bytes{job="highwater",instance="a"}', values: 100x30 }
+      - { series: 'highwater_remote_waiting_seconds{job="highwater",instance="a"}', values: 1000x30 }
+      - { series: 'highwater_disk_free_bytes{job="highwater",instance="a"}', values: 9000000000-100000000x30 }
+      - { series: 'highwater_partition_lost_page_cache{job="highwater",instance="a"}', values: 2x30 }
+      - { series: 'highwater_consumergroup_lag_seconds{job="highwater",instance="a"}', values: 700x30 }
+      - { series: 'highwater_consumergroup_lag_seconds{job="highwater",instance="a",consumergroup="highwater-archive.*"}', values: 2000x30 }
+      - { series: 'highwater_consumergroup_lag_without_commit{job="highwater",instance="a"}', values: 3x30 }
+      - { series: 'highwater_consumergroup_deleted_offsets{job="highwater",instance="a",consumergroup="highwater-archive.*"}', values: 3x30 }
+      - { series: 'highwater_subscription_stopped{job="highwater",instance="a"}', values: 2x30 }
+      - { series: 'highwater_mirror_partition_state{job="highwater",instance="a",state="failed"}', values: 1x30 }
+      - { series: 'highwater_mirror_lag_seconds{job="highwater",instance="a"}', values: 400x30 }
+      - { series: 'highwater_mirror_findings{job="highwater",instance="a",severity="blocking"}', values: 2x30 }
+      - { series: 'highwater_mirror_missed_offsets_total{job="highwater",instance="a"}', values: 0+1x30 }
+      - { series: 'highwater_queue_dead_letters_total{job="highwater",instance="a"}', values: 0+1x30 }
+      - { series: 'highwater_queue_unwritten_letters{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_queue_dropped_total{job="highwater",instance="a",reason="age"}', values: 0+1x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="HighwaterPartitionsOffline"}', value: 1 }
+          - { labels: '{alertname="HighwaterReplicasBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterPrefixNearLimit"}', value: 1 }
+          - { labels: '{alertname="HighwaterPrefixSchemasNearLimit"}', value: 1 }
+          - { labels: '{alertname="HighwaterUploadsBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterDiskFillingWithoutUploads"}', value: 1 }
+          - { labels: '{alertname="HighwaterRecordsLost"}', value: 1 }
+          - { labels: '{alertname="HighwaterGroupBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterGroupNeverCommitted"}', value: 1 }
+          - { labels: '{alertname="HighwaterArchiveBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterArchiveLostRecords"}', value: 1 }
+          - { labels: '{alertname="HighwaterSubscriptionStopped"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorStopped"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorBlocked"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorMissedRecords"}', value: 1 }
+          - { labels: '{alertname="HighwaterDeadLetters"}', value: 1 }
+          - { labels: '{alertname="HighwaterDeadLettersUnwritten"}', value: 1 }
+          - { labels: '{alertname="HighwaterQueueRecordsDropped"}', value: 1 }
+    alert_rule_test:
+      - alertname: HighwaterPrefixAtLimit
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { job: highwater, severity: critical }
+            exp_annotations:
+              summary: "The prefix (hidden) is at its limit for the disk, and its records are rejected"
+              description: "Trim or delete its topics, lower their retention, or raise the limit with `highwater limit set`."

@@ -1,5 +1,6 @@
 """Checks the Helm chart without a cluster: python3 chart.py BINARY. Needs `helm` on the PATH."""
 
+import base64
 import difflib
 import json
 import subprocess
@@ -91,6 +92,17 @@ class Chart(unittest.TestCase):
         self.assertEqual(found["PrometheusRule/highwater"]["spec"], yaml.safe_load(highwater(f"generate prometheus-alerts --job {job}")))
         selected = [name for name, item in found.items() if monitor["selector"]["matchLabels"].items() <= item["metadata"]["labels"].items()]
         self.assertEqual(selected, ["Service/highwater-nodes"])
+
+    def test_the_monitor_logs_in_over_tls(self) -> None:
+        monitor = {"enabled": True, "passwordSecret": "passwords/prometheus"}
+        found = rendered(EVERYTHING | {"metrics": {"serviceMonitor": monitor}})
+        (endpoint,) = found["ServiceMonitor/highwater"]["spec"]["endpoints"]
+        self.assertEqual(endpoint["scheme"], "https")
+        self.assertIn(endpoint["tlsConfig"]["serverName"], found["Certificate/highwater"]["spec"]["dnsNames"])
+        self.assertEqual(endpoint["tlsConfig"]["ca"]["secret"]["name"], found["Certificate/highwater"]["spec"]["secretName"])
+        self.assertEqual(endpoint["basicAuth"]["password"], {"name": "passwords", "key": "prometheus"})
+        user = endpoint["basicAuth"]["username"]
+        self.assertEqual(base64.b64decode(found[f"Secret/{user['name']}"]["data"][user["key"]]), b"prometheus")
 
     def test_each_pod_has_an_outside_name_in_the_certificate(self) -> None:
         found = rendered({"tls": {"enabled": True, "issuerRef": {"name": "ca"}}, "external": {"enabled": True, "domain": "example"}})
@@ -191,6 +203,7 @@ class Chart(unittest.TestCase):
             ({"persistence": {"size": "100"}}, "size"),
             ({"fullnameOverride": "a" * 53}, "at most 52"),
             ({"tls": {"secretName": "mine"}}, "tls.enabled=true"),
+            ({"metrics": {"serviceMonitor": {"passwordSecret": "a/b"}}}, "without logins"),
             ({"settings": {"log.dirs": "/tmp"}}, "the chart sets itself"),
             ({"bucket": {"backupEverySeconds": 60}}, "without bucket.url"),
             ({"bucket": {"url": "file:///mnt/a"}}, "existingClaim"),

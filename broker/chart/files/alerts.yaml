@@ -1,4 +1,5 @@
 # Printed by `highwater generate prometheus-alerts`. Name this file in `rule_files` of Prometheus.
+# A secured node shows names only to a Prometheus that logs in. The alerts fire without them, too.
 groups:
   - name: "<job>"
     rules:
@@ -29,7 +30,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions have no leader, or an offline replica"
+          summary: "At least {{ $value }} partitions have no leader, or an offline replica"
           description: "Run `highwater cluster health`."
       # A node that is down is the cause, and has its own alert.
       - alert: HighwaterReplicasBehind
@@ -39,7 +40,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions have replicas that are not in sync"
+          summary: "At least {{ $value }} partitions have replicas that are not in sync"
           description: "Run `highwater cluster health`. Do not stop a node now."
       - alert: HighwaterClockWrong
         expr: abs(highwater_clock_skew_seconds{job="<job>"}) > 0
@@ -84,19 +85,19 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit for the disk"
+          summary: "The prefix {{ or $labels.prefix `(hidden)` }} uses {{ $value | humanizePercentage }} of its limit for the disk"
           description: "At the limit, its records are rejected. `highwater topic list --size` shows its largest topics."
       - alert: HighwaterPrefixAtLimit
         expr: max by (job, prefix) (highwater_prefix_disk_bytes{job="<job>"} / highwater_prefix_disk_max_bytes{job="<job>"}) >= 0.98
         labels: { severity: critical }
         annotations:
-          summary: "The prefix {{ $labels.prefix }} is at its limit for the disk, and its records are rejected"
+          summary: "The prefix {{ or $labels.prefix `(hidden)` }} is at its limit for the disk, and its records are rejected"
           description: "Trim or delete its topics, lower their retention, or raise the limit with `highwater limit set`."
       - alert: HighwaterPrefixSchemasNearLimit
         expr: max by (job, prefix) (highwater_prefix_schema_bytes{job="<job>"} / highwater_prefix_schema_max_bytes{job="<job>"}) >= 0.8
         labels: { severity: warning }
         annotations:
-          summary: "The prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its limit for schemas"
+          summary: "The prefix {{ or $labels.prefix `(hidden)` }} uses {{ $value | humanizePercentage }} of its limit for schemas"
           description: "At the limit, new schemas are rejected. Delete versions permanently, or see `highwater limit set`."
       - alert: HighwaterUploadsBehind
         expr: max by (job, instance) (highwater_remote_waiting_seconds{job="<job>"}) > 900
@@ -176,7 +177,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          summary: "Group {{ or $labels.consumergroup `(hidden)` }} is {{ $value | humanizeDuration }} behind in {{ or $labels.topic `(hidden)` }}"
           description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
       # By default, a consumer that hangs leaves its group after five minutes, and the metric ends with it.
       - alert: HighwaterGroupNeverCommitted
@@ -186,7 +187,7 @@ groups:
         for: 3m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.consumergroup }} has {{ $value }} records in partitions of {{ $labels.topic }} without a commit"
+          summary: "Group {{ or $labels.consumergroup `(hidden)` }} has {{ $value }} records in partitions of {{ or $labels.topic `(hidden)` }} without a commit"
           description: "A consumer may hang. Run `highwater group lag` and `highwater group describe` with the group."
       # An archive is behind by up to its interval between commits.
       - alert: HighwaterArchiveBehind
@@ -196,26 +197,24 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The archive of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind"
+          summary: "The archive of {{ or $labels.topic `(hidden)` }} is {{ $value | humanizeDuration }} behind"
           description: "Read the log of `highwater archive`, and look for an open transaction with `highwater txn list`."
       # The lag counts only records that still exist, so it falls when retention passes an archive.
       - alert: HighwaterArchiveLostRecords
         expr: >-
-          count by (job, consumergroup, topic) (
-          max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset{job="<job>",consumergroup=~"highwater-archive[.].+"})
-          < on (job, topic, partition) group_left
-          max by (job, topic, partition) (kafka_topic_partition_oldest_offset{job="<job>"}))
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_deleted_offsets{job="<job>",consumergroup=~"highwater-archive[.].+"}) > 0
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "Records of {{ $labels.topic }} were deleted before they were archived"
+          summary: "Records of {{ or $labels.topic `(hidden)` }} were deleted before they were archived"
           description: "Run `highwater archive` with --exit. It says what is missing, and how to continue."
       - alert: HighwaterSubscriptionStopped
         expr: max by (job, subscription) (highwater_subscription_stopped{job="<job>"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Subscription {{ $labels.subscription }} has stopped delivering records"
+          summary: "Subscription {{ or $labels.subscription `(hidden)` }} has stopped delivering records"
           description: "Run `highwater subscription describe` to see why."
       - alert: HighwaterMirrorStopped
         expr: >-
@@ -224,30 +223,30 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Mirror {{ $labels.mirror }} has stopped in {{ $value }} partitions: {{ $labels.state }}"
+          summary: "Mirror {{ or $labels.mirror `(hidden)` }} has stopped in at least {{ $value }} partitions: {{ $labels.state }}"
           description: "Run `highwater mirror status` to see why, and how to fix it."
       # A stopped partition has its own alert. A paused one falls behind like any other.
       - alert: HighwaterMirrorBehind
         expr: >-
           max by (job, mirror) (highwater_mirror_lag_seconds{job="<job>"} unless on (job, mirror, topic, partition)
-          highwater_mirror_partition_state{job="<job>",state=~"diverged|source-deleted|stale|failed"} == 1) > 300
+          highwater_mirror_partition_state{job="<job>",mirror!="",state=~"diverged|source-deleted|stale|failed"} == 1) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source"
+          summary: "Mirror {{ or $labels.mirror `(hidden)` }} is {{ $value | humanizeDuration }} behind its source"
           description: "A forced promotion would lose everything since then. Run `highwater mirror status` to see why."
       - alert: HighwaterMirrorBlocked
         expr: max by (job, mirror) (highwater_mirror_findings{job="<job>",severity="blocking"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Mirror {{ $labels.mirror }} cannot copy topics, offsets, ACLs or schemas"
+          summary: "Mirror {{ or $labels.mirror `(hidden)` }} cannot copy topics, offsets, ACLs or schemas"
           description: "Run `highwater mirror status` to see which, and why."
       - alert: HighwaterMirrorMissedRecords
         expr: sum by (job, mirror, topic) (increase(highwater_mirror_missed_offsets_total{job="<job>"}[15m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: "The source of mirror {{ $labels.mirror }} deleted records of {{ $labels.topic }} before they were copied"
+          summary: "The source of mirror {{ or $labels.mirror `(hidden)` }} deleted records of {{ or $labels.topic `(hidden)` }} before they were copied"
           description: "Raise the retention at the source, or the mirror's --rate."
       # A counter appears with its first event, which `increase` does not see.
       - alert: HighwaterDeadLetters
@@ -257,14 +256,14 @@ groups:
           (highwater_queue_dead_letters_total{job="<job>"} unless highwater_queue_dead_letters_total{job="<job>"} offset 15m) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Records of {{ $labels.topic }} have become dead letters of {{ $labels.group }}"
+          summary: "Records of {{ or $labels.topic `(hidden)` }} have become dead letters of {{ or $labels.group `(hidden)` }}"
           description: "Run `highwater dead-letter list`, remove the cause, and run `highwater dead-letter resend`."
       - alert: HighwaterDeadLettersUnwritten
         expr: sum by (job, group, topic) (highwater_queue_unwritten_letters{job="<job>"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} dead letters of {{ $labels.group }} cannot be written"
+          summary: "{{ $value }} dead letters of {{ or $labels.group `(hidden)` }} cannot be written"
           description: "The queue stops once its window is full. Run `highwater cluster health` to see why."
       - alert: HighwaterQueueRecordsDropped
         expr: >-
@@ -273,7 +272,7 @@ groups:
           (highwater_queue_dropped_total{job="<job>"} unless highwater_queue_dropped_total{job="<job>"} offset 15m) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.group }} has given up records of {{ $labels.topic }}: {{ $labels.reason }}"
+          summary: "Group {{ or $labels.group `(hidden)` }} has given up records of {{ or $labels.topic `(hidden)` }}: {{ $labels.reason }}"
           description: "Run `highwater dead-letter list`, and resend them before retention deletes them. If the reason is retention, raise it."
       - alert: HighwaterRegistryAlmostFull
         expr: max by (job) (highwater_registry_bytes{job="<job>"} / highwater_registry_max_bytes{job="<job>"}) > 0.8
@@ -294,7 +293,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.file }} of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "{{ or $labels.file `A certificate` }} of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Renew it: see `highwater certificates --help`."
       - alert: HighwaterSecurityNotEnforced
         expr: highwater_security_enforced{job="<job>"} == 0

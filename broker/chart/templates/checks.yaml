@@ -45,6 +45,10 @@
 {{- fail "metrics.prometheusRule needs the job of the ServiceMonitor: set metrics.serviceMonitor.enabled=true" }}
 {{- end }}
 
+{{- if and .Values.metrics.serviceMonitor.passwordSecret (not .Values.tls.enabled) }}
+{{- fail "metrics.serviceMonitor.passwordSecret has no effect on nodes without logins: set tls.enabled=true, or remove it" }}
+{{- end }}
+
 {{- if and (or .Values.tls.issuerRef .Values.tls.extraDnsNames) (not (.Values.tls.issuerRef).name) }}
 {{- fail "tls.issuerRef.name is empty: name an issuer of cert-manager, or remove tls.issuerRef and tls.extraDnsNames" }}
 {{- end }}

@@ -37,7 +37,7 @@ spec:
   rules:
     - host: {{ quote $ingress.host }}
       http:
-        # Not all paths: /metrics needs no login, and names topics and groups.
+        # Not all paths: /metrics needs no login.
         paths:
           {{- range $path := list "/" "/console" "/v1" "/subjects" "/schemas" "/config" "/mode" "/compatibility" "/contexts" "/associations" }}
           - path: {{ $path }}

@@ -18,8 +18,29 @@ spec:
   endpoints:
     - port: http
       interval: {{ .Values.metrics.serviceMonitor.interval }}
+      {{- with .Values.metrics.serviceMonitor.passwordSecret }}
+      scheme: https
+      tlsConfig:
+        # Prometheus connects to the addresses of the pods, which the certificate does not have.
+        serverName: {{ printf "%s.%s.svc" $name $.Release.Namespace | quote }}
+        ca: { secret: { name: {{ include "highwater.tlsSecret" $ | quote }}, key: ca.crt } }
+      basicAuth:
+        username: { name: {{ $name }}-metrics-user, key: user }
+        password: { name: {{ dir . | quote }}, key: {{ base . | quote }} }
+      {{- end }}
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ $job | quote }} }
+{{- if .Values.metrics.serviceMonitor.passwordSecret }}
+---
+# A ServiceMonitor takes the name of its user only from a secret.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-metrics-user
+  {{- include "highwater.namespaceAndLabels" . | nindent 2 }}
+data:
+  user: {{ default "prometheus" .Values.metrics.serviceMonitor.user | b64enc | quote }}
+{{- end }}
 {{- end }}
 {{- if .Values.metrics.prometheusRule.enabled }}
 ---

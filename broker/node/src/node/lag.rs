@@ -31,6 +31,8 @@ pub struct Lag {
     pub records: i64,
     /// Timestamp of the first of them, in ms since 1970. `None` if there are none, or if the record has no timestamp.
     pub since: Option<i64>,
+    /// Offsets from the offset to the log start, which can no longer be read.
+    pub deleted: i64,
 }
 
 impl Node {
@@ -61,7 +63,7 @@ impl Node {
         }
         // Clients without a clock send -1 or 0.
         let since = time.map(|time| time.0).filter(|time| *time > 0);
-        Some(Lag { records, since })
+        Some(Lag { records, since, deleted: from.0.saturating_sub(offset.max(0)) })
     }
 
     /// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
@@ -108,8 +110,8 @@ impl Node {
     pub(crate) fn local_lags(&self, positions: &PartitionOffsets) -> Lags {
         let mut lags = Vec::new();
         for position in &positions.offsets {
-            if let Some(Lag { records, since }) = self.lag_at(position) {
-                lags.push(PartitionLag { position: Some(position.clone()), records, since });
+            if let Some(Lag { records, since, deleted }) = self.lag_at(position) {
+                lags.push(PartitionLag { position: Some(position.clone()), records, since, deleted });
             }
         }
         Lags { lags }

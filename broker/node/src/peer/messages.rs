@@ -328,6 +328,9 @@ pub struct PartitionLag {
     /// Timestamp of the first of them.
     #[prost(int64, optional, tag = "3")]
     pub since: Option<i64>,
+    /// Offsets from the offset to the log start. Older releases send none.
+    #[prost(int64, tag = "4")]
+    pub deleted: i64,
 }
 
 /// The lags that the node knows. Offsets of partitions without a replica there are left out.

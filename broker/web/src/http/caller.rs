@@ -127,7 +127,7 @@ pub(super) fn check_for_login(shell: &Shell, request: &Parts) -> Result<SocketAd
     Ok(address)
 }
 
-fn remote(request: &Parts) -> Remote {
+pub(super) fn remote(request: &Parts) -> Remote {
     *request.extensions.get::<Remote>().expect("the connection adds it to each request")
 }
 

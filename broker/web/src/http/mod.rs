@@ -1,6 +1,6 @@
 //! The HTTP server. An open `/metrics`, the health checks and `/v1/metadata/id` need no login, and answer before the node is ready,
 //! because a node may wait long for the rest of its cluster. Every other route that shows or changes something takes a
-//! [`caller::Caller`].
+//! [`caller::Caller`]. On a secured node, the routes without a login name no topic, group or user.
 //!
 //! A route needs no limits for its connection, its body or its answer: `connection.rs` and `admission.rs` apply them to all.
 
@@ -10,7 +10,6 @@ mod body;
 mod browser;
 mod browser_sessions;
 mod caller;
-mod closed_metrics;
 mod connection;
 #[cfg(feature = "console")]
 mod console;
@@ -24,6 +23,7 @@ mod limits;
 mod listener;
 mod login;
 mod memory;
+mod metrics_access;
 mod queues;
 mod records;
 mod registry;
@@ -42,8 +42,9 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use axum::{Router, middleware};
+use axum::{Extension, Router, middleware};
 use futures_util::future::BoxFuture;
+use highwater_common::wording::count;
 use highwater_kafka::api::leaders::leaderless::leaderless_reason;
 use highwater_kafka::peer::PeerPort;
 use highwater_kafka::server::handshake::Entrance;
@@ -65,7 +66,7 @@ use self::limits::{LEAST_METRICS_PAGES, METRICS_PAGES};
 use self::memory::HttpMemory;
 use self::queues::KeptQueues;
 use self::records::{RecordRoutes, rest_proxy};
-use crate::metrics;
+use crate::metrics::{self, Aggregator, Viewer};
 
 /// Holds the node once it is ready.
 pub type StartedShell = Arc<OnceLock<Arc<Shell>>>;
@@ -89,6 +90,7 @@ pub struct Port {
     metrics_pages: Arc<Pool>,
     /// One, so that scrapers leave the other cores to clients.
     metrics_threads: Arc<Pool>,
+    metrics_aggregator: Arc<Mutex<Aggregator>>,
     /// When the log last said that requests are rejected.
     rejection_reported: Arc<Mutex<Option<Instant>>>,
     /// Limits the logins in progress.
@@ -123,6 +125,7 @@ impl Port {
                 Hold::Brief,
             ),
             metrics_threads: budget.pools.add("metrics_threads", 1, Hold::Brief),
+            metrics_aggregator: Arc::default(),
             rejection_reported: Arc::default(),
             entrance: Arc::new(Entrance::new(None, None)),
             sessions: Arc::default(),
@@ -160,7 +163,7 @@ fn router(port: &Port) -> Router {
             get(metrics)
                 .with_state(port.clone())
                 .layer(middleware::from_fn_with_state(port.clone(), admission::take_turns))
-                .layer(middleware::from_fn_with_state(port.clone(), closed_metrics::check)),
+                .layer(middleware::from_fn_with_state(port.clone(), metrics_access::identify)),
         )
         .route("/healthz", get(async || "ok\n"))
         .route("/livez", get(async || "ok\n"))
@@ -197,9 +200,12 @@ fn guarded(routes: Router<Port>, port: &Port) -> Router {
         .with_state(port.clone())
 }
 
-async fn metrics(State(port): State<Port>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
+async fn metrics(
+    State(port): State<Port>,
+    Extension(viewer): Extension<Viewer>,
+) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let shell = Arc::clone(port.started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
-    metrics::scrape(&shell, &port.metrics_threads)
+    metrics::scrape(&shell, &port.metrics_threads, viewer, port.metrics_aggregator)
         .await
         .map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
@@ -231,8 +237,9 @@ fn offline_partitions(shell: &Shell) -> Vec<String> {
     lines
 }
 
-/// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions are listed, but
-/// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
+/// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions
+/// are listed, or counted on a secured node, but do not make a node unready. With `?exclude=disk`, neither does a full
+/// disk: clients need the node to make room.
 async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
     let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if let Some(reason) = shell.node.why_second_cluster() {
@@ -262,6 +269,9 @@ async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (St
     let offline = offline_partitions(shell);
     if offline.is_empty() {
         (StatusCode::OK, "ready\n".to_owned())
+    } else if shell.config.identifies_clients() || shell.config.security.has_acls {
+        let partitions = count(offline.len(), "offline partition");
+        (StatusCode::OK, format!("ready, with {partitions}: see `highwater cluster health`\n"))
     } else {
         (StatusCode::OK, format!("ready, with offline partitions:\n{}\n", offline.join("\n")))
     }

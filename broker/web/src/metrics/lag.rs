@@ -51,6 +51,8 @@ struct TopicLag {
     committed: i64,
     /// Unknown if the lag of any partition is.
     records: Option<i64>,
+    /// Offsets that were deleted before the group committed them.
+    deleted: i64,
 }
 
 impl PartitionLag {
@@ -91,9 +93,10 @@ pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, l
         });
         for ((topic, partition, committed, _), lag) in offsets.chain(queues) {
             let labels = format!("{group_label},topic=\"{}\"", escape_label(topic));
-            let sum = topics.entry(labels.clone()).or_insert(TopicLag { committed: 0, records: Some(0) });
+            let sum = topics.entry(labels.clone()).or_insert(TopicLag { committed: 0, records: Some(0), deleted: 0 });
             sum.committed = sum.committed.saturating_add(committed);
             sum.records = sum.records.zip(lag).map(|(sum, lag)| sum + lag.records);
+            sum.deleted = sum.deleted.saturating_add(lag.map_or(0, |lag| lag.deleted));
             partitions.push(PartitionLag { labels: format!("{labels},partition=\"{partition}\""), committed, lag });
         }
 
@@ -154,6 +157,12 @@ fn write_topics(page: &mut Page, topics: &BTreeMap<String, TopicLag>) {
         if let Some(records) = topic.records {
             page.sample(name, labels, records);
         }
+    }
+
+    let name = "highwater_consumergroup_deleted_offsets";
+    page.family(name, "gauge", "Offsets between the committed offsets and the log starts of a topic's partitions.");
+    for (labels, topic) in topics.iter().filter(|(_, topic)| topic.deleted > 0) {
+        page.sample(name, labels, topic.deleted);
     }
 }
 

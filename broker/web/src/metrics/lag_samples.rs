@@ -56,7 +56,7 @@ fn samples_of(group: &GroupReport, shell: &Shell, image: &Image, lags: &Lags, ti
 
     let mut samples = BTreeMap::new();
     for (name, lag) in offsets.chain(queues) {
-        let (Some(topic), Some(Lag { records, since })) = (image.topic(name), lag) else { continue };
+        let (Some(topic), Some(Lag { records, since, .. })) = (image.topic(name), lag) else { continue };
         let empty = LagSample { time_ms, topic_id: topic.id, records: 0, age_ms: UNKNOWN_AGE_MS };
         let sample = samples.entry(topic.id).or_insert(empty);
         let age_ms = if records == 0 { Some(0) } else { since.map(|since| time_ms.saturating_sub(since).max(0)) };

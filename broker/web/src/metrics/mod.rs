@@ -1,5 +1,6 @@
 //! The page for Prometheus: the counters of `base`, and what is computed when the page is asked for.
 
+mod aggregation;
 mod coordinators;
 mod disk;
 pub(crate) mod lag;
@@ -12,6 +13,7 @@ mod process;
 mod queues;
 mod remote;
 mod transactions;
+mod viewer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,15 +29,32 @@ use highwater_services::base::page::Page;
 use highwater_services::base::sharing::{Party, Pool};
 use highwater_services::events::output::STDERR;
 use highwater_services::shell::Shell;
+use parking_lot::Mutex;
 use tokio::task::JoinError;
 
+pub(crate) use self::aggregation::Aggregator;
 use self::coordinators::Coordinated;
+pub(crate) use self::viewer::Viewer;
 
-/// Returns all metrics in Prometheus' text format.
-pub(crate) async fn scrape(shell: &Arc<Shell>, threads: &Arc<Pool>) -> Result<String, JoinError> {
+/// Returns all metrics in Prometheus' text format. Series with names that the viewer may not see are aggregated.
+pub(crate) async fn scrape(
+    shell: &Arc<Shell>,
+    threads: &Arc<Pool>,
+    viewer: Viewer,
+    aggregator: Arc<Mutex<Aggregator>>,
+) -> Result<String, JoinError> {
     let coordinated = on_thread(shell, threads, Coordinated::read).await?;
     let lags = lag::fetch(shell, &coordinated.groups).await;
-    on_thread(shell, threads, move |shell| text(shell, &coordinated, &lags)).await
+    let write = move |shell: &Shell| {
+        let image = shell.image();
+        let sees_all = viewer.sees_all(shell, &image);
+        let page = text(shell, &coordinated, &lags, sees_all);
+        if sees_all {
+            return page;
+        }
+        aggregator.lock().without_names(&page, |label| viewer.sees(shell, &image, label))
+    };
+    on_thread(shell, threads, write).await
 }
 
 /// Runs a step that takes long, or reads from the disk.
@@ -54,7 +73,7 @@ async fn on_thread<T: Send + 'static>(
     done.await
 }
 
-fn text(shell: &Shell, coordinated: &Coordinated, lags: &Lags) -> String {
+fn text(shell: &Shell, coordinated: &Coordinated, lags: &Lags, sees_all: bool) -> String {
     let mut page = Page::default();
     write_state(&mut page, shell);
     write_memory(&mut page, shell);
@@ -70,7 +89,7 @@ fn text(shell: &Shell, coordinated: &Coordinated, lags: &Lags) -> String {
     queues::write(&mut page, shell);
     remote::write(&mut page, shell);
     mirrors::write(&mut page, shell);
-    prefix_limits::write(&mut page, shell);
+    prefix_limits::write(&mut page, shell, sees_all);
     transactions::write(&mut page, shell, &coordinated.transactions);
     let help = "Coordinators whose groups or transactions this page leaves out, because they wait for the disk.";
     page.gauge("highwater_metrics_blocked_coordinators", help, coordinated.blocked_coordinators);

@@ -5,7 +5,8 @@ use highwater_services::base::page::Page;
 use highwater_services::prefix_limits::used;
 use highwater_services::shell::Shell;
 
-pub(super) fn write(page: &mut Page, shell: &Shell) {
+/// A page without `has_names` gets the prefix that is closest to its limit: a sum would hide a full one.
+pub(super) fn write(page: &mut Page, shell: &Shell, has_names: bool) {
     let image = shell.image();
     for (amount, use_name, limit_name, what) in [
         (Amount::Disk, "highwater_prefix_disk_bytes", "highwater_prefix_disk_max_bytes", "Bytes of all replicas"),
@@ -14,7 +15,16 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     ] {
         let limited = image.limits.iter().filter(|limits| limits.amount(amount).is_some());
         // A prefix has only the characters of a topic name, which need no escapes.
-        let prefixes: Vec<_> = limited.map(|limits| (format!("prefix=\"{}\"", limits.prefix), limits)).collect();
+        let mut prefixes: Vec<_> = limited.map(|limits| (format!("prefix=\"{}\"", limits.prefix), limits)).collect();
+        if !has_names {
+            let ratios = prefixes.into_iter().map(|(_, limits)| {
+                let usage = used(shell, &image, limits, amount).unwrap_or(0);
+                let limit = limits.amount(amount).expect("the others were filtered out");
+                (usage as f64 / limit.max(1) as f64, limits)
+            });
+            let fullest = ratios.max_by(|(ratio, _), (other, _)| ratio.total_cmp(other));
+            prefixes = Vec::from_iter(fullest.map(|(_, limits)| (String::new(), limits)));
+        }
         if prefixes.is_empty() {
             continue;
         }

@@ -37,6 +37,8 @@ pub enum Generate {
     /// Print a service that runs `highwater archive`, for systemd, Docker Compose or Kubernetes.
     #[cfg(feature = "archive")]
     Archiver(archiver::ArchiverArguments),
+    /// Print the job with which Prometheus scrapes the nodes, and logs in to secured ones.
+    PrometheusScrape(ScrapeArguments),
     /// Print alerting rules for Prometheus.
     PrometheusAlerts(AlertsArguments),
     /// Print a dashboard for Grafana, as JSON to import.
@@ -110,6 +112,24 @@ pub struct ComposeArguments {
     bucket: BucketArguments,
 }
 
+/// Arguments of `generate prometheus-scrape`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ScrapeArguments {
+    /// Scrape the HTTP ports of these nodes: HOST:PORT,HOST:PORT. The default port is 8080.
+    #[arg(long, value_name = "LIST", required = true, value_delimiter = ',', value_parser = target)]
+    nodes: Vec<String>,
+    /// Give the job this name.
+    #[arg(long, value_name = "NAME", default_value = "highwater", value_parser = word("-._/:", "a job"))]
+    job: String,
+    /// Log in over TLS, without which a secured node shows no names. The output says how to create the user.
+    #[arg(long)]
+    tls: bool,
+    /// Log in as this user.
+    #[arg(long, value_name = "NAME", default_value = "prometheus", requires = "tls")]
+    #[arg(value_parser = word("-._@", "a user"))]
+    user: String,
+}
+
 /// Arguments of `generate prometheus-alerts`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct AlertsArguments {
@@ -126,6 +146,7 @@ pub(crate) fn run(generate: Generate) -> Result<(), Failure> {
         Generate::Compose(arguments) => compose(&arguments),
         #[cfg(feature = "archive")]
         Generate::Archiver(arguments) => archiver::archiver(&arguments)?,
+        Generate::PrometheusScrape(arguments) => scrape(&arguments),
         Generate::PrometheusAlerts(arguments) => fill(include_str!("alerts.yaml"), &[("job", &arguments.job)], &[]),
         Generate::GrafanaDashboard => format!("{:#}\n", dashboard::dashboard()),
     };
@@ -228,6 +249,18 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
     fill(include_str!("compose.yaml"), &values, &conditions)
 }
 
+fn scrape(ScrapeArguments { nodes, job, tls, user }: &ScrapeArguments) -> String {
+    let targets: Vec<String> = nodes.iter().map(|address| format!("\"{address}\"")).collect();
+    let values = [
+        ("job", job.as_str()),
+        ("targets", &targets.join(", ")),
+        ("user", user),
+        ("ca", "/etc/prometheus/highwater/ca.crt"),
+        ("password", "/etc/prometheus/highwater/password"),
+    ];
+    fill(include_str!("scrape.yaml"), &values, &[("tls", *tls)])
+}
+
 fn warn_about_two(nodes: usize) {
     if nodes == 2 {
         eprintln!("a cluster of two nodes stops while one of them is down: use three");
@@ -282,6 +315,13 @@ fn host(text: &str) -> Result<String, String> {
         return Err("write the hosts of the nodes, as in a.example,b.example,c.example".to_owned());
     }
     word("-._:=@[]", "a host")(text)
+}
+
+/// Parses the address of an HTTP port, and adds the usual port if it has none.
+fn target(text: &str) -> Result<String, String> {
+    let address = word("-._:[]", "a host")(text)?;
+    let has_port = address.contains(':') && !address.ends_with(']');
+    Ok(if has_port { address } else { format!("{address}:8080") })
 }
 
 /// Returns a parser for a part of a host name, as Kubernetes wants it.

@@ -52,7 +52,8 @@ impl Lags {
             let Ok(Ok(answer)) = answer else { continue };
             for measured in answer.lags {
                 if let Some(position) = measured.position {
-                    lags.insert(position, Lag { records: measured.records, since: measured.since });
+                    let lag = Lag { records: measured.records, since: measured.since, deleted: measured.deleted };
+                    lags.insert(position, lag);
                 }
             }
         }

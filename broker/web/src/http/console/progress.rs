@@ -34,7 +34,7 @@ pub(super) struct Behind {
 
 impl Behind {
     pub(super) fn add(&mut self, lag: Option<Lag>, now: i64) {
-        let Some(Lag { records, since }) = lag else {
+        let Some(Lag { records, since, .. }) = lag else {
             self.unknown_partitions += 1;
             return;
         };
@@ -105,7 +105,9 @@ pub(super) async fn measure(caller: &Caller, all: &[&GroupOffset]) -> Vec<Option
 
     let lags = all.iter().zip(in_logs).map(|(progress, in_log)| match progress.lag {
         LagSource::Log => in_log,
-        LagSource::Queue(records) => Some(Lag { records: records?, since: in_log.and_then(|lag| lag.since) }),
+        LagSource::Queue(records) => {
+            Some(Lag { records: records?, since: in_log.and_then(|lag| lag.since), deleted: 0 })
+        }
     });
     lags.collect()
 }

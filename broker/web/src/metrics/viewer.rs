@@ -1,0 +1,46 @@
+//! Which names the caller of `/metrics` may see.
+
+use std::sync::Arc;
+
+use highwater_core::controller::image::Image;
+use highwater_protocol::acl::Operation;
+use highwater_services::security::access::Resource;
+use highwater_services::security::{Access, Session};
+use highwater_services::shell::Shell;
+
+use super::aggregation::Label;
+
+/// The caller of `/metrics`.
+#[derive(Clone)]
+pub(crate) enum Viewer {
+    /// A caller without a login, on a node whose clients need one. It sees no names, whatever the ACLs allow.
+    Stranger,
+    /// A user, or `ANONYMOUS` on a node without logins.
+    Client(Arc<Session>),
+}
+
+impl Viewer {
+    /// Whether it may describe the cluster, which includes all names, as it does for events.
+    pub(super) fn sees_all(&self, shell: &Shell, image: &Image) -> bool {
+        self.may_describe(shell, image, Resource::Cluster)
+    }
+
+    /// Whether the ACLs of a topic or a group show it this label.
+    pub(super) fn sees(&self, shell: &Shell, image: &Image, label: &Label<'_>) -> bool {
+        match label.name {
+            "topic" => self.may_describe(shell, image, Resource::Topic(&label.value)),
+            "consumergroup" | "group" | "subscription" => {
+                self.may_describe(shell, image, Resource::Group(&label.value))
+            }
+            // The topic beside it decides.
+            "partition" => true,
+            _ => false,
+        }
+    }
+
+    fn may_describe(&self, shell: &Shell, image: &Image, resource: Resource<'_>) -> bool {
+        let Self::Client(session) = self else { return false };
+        let access = shell.authorizer.decide(image, session, Operation::Describe, resource.kind(), resource.name());
+        access == Access::Allowed
+    }
+}
