@@ -1,5 +1,7 @@
 //! Who may use the HTTP port: with and without logins, from programs and from pages.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::process::Command;
 use std::time::Duration;
 
@@ -68,6 +70,17 @@ fn callers_behind_a_local_proxy_are_not_trusted() {
         local.post(WRITE, "{}").fails(403, "http.trust.local=false");
         local.get("/readyz").bytes(200);
     }
+}
+
+/// nginx without further settings adds no header at all, so all its callers could do everything.
+#[test]
+fn a_request_in_http_1_0_counts_as_proxied() {
+    let node = start(&[], &[]);
+    let mut stream = TcpStream::connect(node.process.http()).expect("connects");
+    write!(stream, "GET {READ} HTTP/1.0\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n").expect("writes");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("reads");
+    assert!(answer.starts_with("HTTP/1.0 403") && answer.contains("behind a proxy"), "{answer}");
 }
 
 #[test]

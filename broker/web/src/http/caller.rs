@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use axum::http::Uri;
 use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
+use axum::http::{Uri, Version};
 use highwater_client::Client;
 use highwater_client::embedded::explain_denial;
 use highwater_features::record_schemas::{Decoder, SchemaIds};
@@ -133,7 +133,9 @@ pub(super) fn remote(request: &Parts) -> Remote {
 
 fn is_proxied(request: &Parts) -> bool {
     let mut names = request.headers.keys().map(|name| name.as_str());
+    // By default, nginx adds no header, but speaks HTTP/1.0, which browsers and libraries no longer do.
     remote(request).has_proxy
+        || request.version == Version::HTTP_10
         || names.any(|name| PROXY_HEADERS.contains(&name) || PROXY_HEADER_PARTS.iter().any(|part| name.contains(part)))
 }
 
