@@ -70,7 +70,8 @@ fn deleted_records_leave_by_themselves_also_after_a_restart() {
 fn deleted_data_leaves_although_the_node_never_runs_for_half_the_delay() {
     const DELAY: Duration = Duration::from_secs(4);
     let bucket = Bucket::new();
-    let mut broker = bucket.cluster(&[QUICK_CLEANER]);
+    let delay_ms = DELAY.as_millis().to_string();
+    let mut broker = bucket.cluster(&[QUICK_CLEANER, ("remote.delete.delay.ms", &delay_ms)]);
     back_up_and_delete(&broker, &bucket);
     // The simulator checks the pause before a renewal, which would make this test slower by half.
     for topic in ["people", "orders"] {
@@ -81,7 +82,6 @@ fn deleted_data_leaves_although_the_node_never_runs_for_half_the_delay() {
     let first_states = bucket.files(&format!("{}/backup", id_of(&broker)));
     let first_state = first_states.iter().filter(|file| file.to_string_lossy().contains("/state-")).min();
     let first_state = first_state.expect("there is a state");
-    run(&broker, &format!("cluster config --set remote.delete.delay.ms={}", DELAY.as_millis()), "");
 
     wait::until("all is erased", 3 * DEADLINE, || {
         broker.restart();
