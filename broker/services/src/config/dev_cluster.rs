@@ -5,11 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use tokio::net::TcpListener;
 
 use super::address::{joined, split};
+use super::keys::{NODE_DIR, NODE_HTTP, NODE_KAFKA};
 use super::{ConfigError, RawConfig};
-
-/// Default addresses of the first node for clients.
-const KAFKA: &str = "127.0.0.1:9092";
-const HTTP: &str = "127.0.0.1:8080";
 
 /// A port on the loopback where a node will listen for its peers. The node takes over the socket: a port that is free for a
 /// moment may go to another socket, and macOS does not let two sockets bind the same address.
@@ -49,13 +46,13 @@ impl RawConfig {
     /// Returns the configuration of the node at this position in the list `nodes`.
     fn dev_node(&self, position: u16, nodes: &str) -> Result<Self, ConfigError> {
         let id = position + 1;
-        let dir = self.own.get("node.dir").map_or("highwater-data", String::as_str);
+        let dir = NODE_DIR.get(&self.own);
         let own = [
             ("node.id", id.to_string()),
             ("node.rack", format!("rack-{id}")),
             ("node.dir", format!("{dir}/{id}")),
-            ("node.kafka", self.shift_port("node.kafka", KAFKA, position)?),
-            ("node.http", self.shift_port("node.http", HTTP, position)?),
+            ("node.kafka", self.shift_port(NODE_KAFKA.name(), &NODE_KAFKA.default(), position)?),
+            ("node.http", self.shift_port(NODE_HTTP.name(), &NODE_HTTP.default(), position)?),
             ("cluster.nodes", nodes.to_owned()),
         ];
 

@@ -6,7 +6,14 @@
 
 use std::net::IpAddr;
 
+use highwater_core::config::Settings;
+use highwater_core::config::declared::broker::{ADVERTISED_LISTENERS, CONTROLLER_LISTENER_NAMES, LISTENERS};
+use highwater_core::config::declared::security::{
+    INTER_BROKER_LISTENER_NAME, LISTENER_SECURITY_PROTOCOL_MAP, SECURITY_INTER_BROKER_PROTOCOL,
+};
+
 use super::address::{joined, split};
+use super::keys::{NODE_ADVERTISE, NODE_EXTERNAL, NODE_KAFKA, TLS_DIR};
 use super::raw::list_items;
 use super::security::{self, LoginSettings};
 use super::tls::{self, TlsSettings};
@@ -23,7 +30,7 @@ pub const EXTERNAL: &str = "EXTERNAL";
 const CONTROLLER: &str = "CONTROLLER";
 const EVERY_ADDRESS: &str = "0.0.0.0";
 const LOOPBACK: &str = "127.0.0.1";
-const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const PROTOCOL_MAP: &str = LISTENER_SECURITY_PROTOCOL_MAP.name();
 
 /// A listener for Kafka's clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,7 +64,7 @@ struct ListenerAddress {
 impl ListenerAddress {
     /// The listener that our own keys define. It has TLS and logins if there is a `tls.dir`.
     fn of_node(given: &RawConfig, host: String, port: u16) -> Self {
-        let is_tls = given.own.contains_key("tls.dir");
+        let is_tls = TLS_DIR.is_set(&given.own);
         let name = if is_tls { SASL_SSL } else { PLAINTEXT };
         Self { is_tls, has_login: is_tls, ..Self::plain(name, host, port) }
     }
@@ -88,7 +95,7 @@ pub(super) struct ThisHost<'a> {
 pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<KafkaListener>, ConfigError> {
     let BoundListeners { addresses: bound, is_of_node } = bound_listeners(given)?;
     let of_directory = tls::of_directory(given)?;
-    let external = own_address(given, "node.external")?;
+    let external = own_address(given, NODE_EXTERNAL.name())?;
     if external.is_some()
         && of_directory.is_none()
         && let Some(secured) = bound.iter().find(|listener| listener.is_secured())
@@ -128,7 +135,7 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
             bind: listener.bind(),
             host: host.to_owned(),
             port: advertise.map(|advertise| advertise.port),
-            follows_client: this.is_alone && is_this_host(host) && !given.own.contains_key("node.advertise"),
+            follows_client: this.is_alone && is_this_host(host) && !NODE_ADVERTISE.is_set(&given.own),
             tls,
             login,
         });
@@ -184,13 +191,13 @@ struct BoundListeners {
 }
 
 fn bound_listeners(given: &RawConfig) -> Result<BoundListeners, ConfigError> {
-    let mut of_kafka = kafka_listeners(given, "listeners")?;
+    let mut of_kafka = kafka_listeners(given, LISTENERS.name())?;
     of_kafka.retain(|listener| !is_for_peers(given, &listener.name));
-    let own = own_address(given, "node.kafka")?;
+    let own = own_address(given, NODE_KAFKA.name())?;
     let secured = of_kafka.iter().find(|listener| listener.is_secured());
     if let Some(secured) = secured
         && let Some((host, port)) = &own
-        && !given.own.contains_key("tls.dir")
+        && !TLS_DIR.is_set(&given.own)
     {
         return Err(ConfigError::BadValue(format!(
             "node.kafka {} (--kafka) replaces listeners, and clients would need neither the TLS nor the login of {}: remove one of \
@@ -201,7 +208,7 @@ fn bound_listeners(given: &RawConfig) -> Result<BoundListeners, ConfigError> {
     }
 
     let is_of_node = own.is_some() || of_kafka.is_empty();
-    if !is_of_node && given.own.contains_key("tls.dir") && of_kafka.iter().all(|listener| !listener.is_tls) {
+    if !is_of_node && TLS_DIR.is_set(&given.own) && of_kafka.iter().all(|listener| !listener.is_tls) {
         let names: Vec<&str> = of_kafka.iter().map(|listener| listener.name.as_str()).collect();
         return Err(ConfigError::BadValue(format!(
             "tls.dir (--tls) has no effect on the listeners {}, which have no TLS: remove listeners and use --kafka, or write SASL_SSL://",
@@ -219,7 +226,7 @@ fn bound_listeners(given: &RawConfig) -> Result<BoundListeners, ConfigError> {
 
 /// Rejects a `node.external` that clients cannot reach, or that collides with another listener.
 fn check_external(host: &str, port: u16, bound: &[ListenerAddress]) -> Result<(), ConfigError> {
-    check_reachable("node.external", host)?;
+    check_reachable(NODE_EXTERNAL.name(), host)?;
     let address = joined(host, port);
     if bound.iter().any(|listener| listener.name == EXTERNAL) {
         return Err(ConfigError::BadValue(format!(
@@ -248,7 +255,7 @@ pub fn other_name(listener: &str) -> Option<&'static str> {
 /// Returns the address to listen on for peers, if Kafka's settings contain one. An entry without a host listens on
 /// `default_host`, or else on all addresses.
 pub(super) fn for_peers(given: &RawConfig, default_host: Option<&str>) -> Result<Option<String>, ConfigError> {
-    let listeners = kafka_listeners(given, "listeners")?;
+    let listeners = kafka_listeners(given, LISTENERS.name())?;
     let Some(listener) = listeners.iter().find(|listener| is_for_peers(given, &listener.name)) else {
         return Ok(None);
     };
@@ -266,7 +273,9 @@ pub(super) fn for_peers(given: &RawConfig, default_host: Option<&str>) -> Result
 
 /// Returns the hosts in `listeners` and `advertised.listeners`.
 pub(super) fn own_hosts(given: &RawConfig) -> Result<Vec<String>, ConfigError> {
-    let all = kafka_listeners(given, "listeners")?.into_iter().chain(kafka_listeners(given, "advertised.listeners")?);
+    let all = kafka_listeners(given, LISTENERS.name())?
+        .into_iter()
+        .chain(kafka_listeners(given, ADVERTISED_LISTENERS.name())?);
     Ok(all.map(|listener| listener.host).collect())
 }
 
@@ -288,14 +297,14 @@ pub(super) fn bound_where_advertised(advertised: &str) -> String {
 }
 
 fn advertised(given: &RawConfig, bound: &[ListenerAddress]) -> Result<Vec<ListenerAddress>, ConfigError> {
-    if let Some((host, port)) = own_address(given, "node.advertise")? {
-        check_reachable("node.advertise", &host)?;
+    if let Some((host, port)) = own_address(given, NODE_ADVERTISE.name())? {
+        check_reachable(NODE_ADVERTISE.name(), &host)?;
         return Ok(vec![ListenerAddress::plain(&bound[0].name, host, port)]);
     }
-    let mut advertised = kafka_listeners(given, "advertised.listeners")?;
+    let mut advertised = kafka_listeners(given, ADVERTISED_LISTENERS.name())?;
     advertised.retain(|listener| !is_for_peers(given, &listener.name));
     for listener in &advertised {
-        check_reachable("advertised.listeners", &listener.host)?;
+        check_reachable(ADVERTISED_LISTENERS.name(), &listener.host)?;
         if bound.iter().all(|bound| bound.name != listener.name) {
             let names: Vec<&str> = bound.iter().map(|bound| bound.name.as_str()).collect();
             return Err(ConfigError::BadValue(format!(
@@ -425,15 +434,20 @@ pub(super) fn has_login_for_peers(given: &RawConfig) -> bool {
 
 /// Returns the first listener for controllers or other brokers that has such a protocol.
 fn of_peers(given: &RawConfig, is_wanted: fn(&str) -> bool) -> Option<String> {
-    let of_controllers = given.setting("controller.listener.names").unwrap_or(CONTROLLER).split(',').map(str::trim);
-    let of_brokers = given.setting("inter.broker.listener.name").or(given.setting("security.inter.broker.protocol"));
-    let mut names = of_controllers.chain(of_brokers).map(str::to_ascii_uppercase);
+    let of_brokers =
+        INTER_BROKER_LISTENER_NAME.get(&given.kafka).or(SECURITY_INTER_BROKER_PROTOCOL.if_set(&given.kafka));
+    let mut names = names_for_peers(&given.kafka).into_iter().chain(of_brokers).map(|name| name.to_ascii_uppercase());
     names.find(|name| protocol(given, name).is_some_and(|protocol| is_wanted(&protocol)))
 }
 
 fn is_for_peers(given: &RawConfig, name: &str) -> bool {
-    let names = given.kafka.get("controller.listener.names").map_or(CONTROLLER, String::as_str);
-    names.split(',').any(|listed| listed.trim().eq_ignore_ascii_case(name))
+    names_for_peers(&given.kafka).iter().any(|listed| listed.eq_ignore_ascii_case(name))
+}
+
+/// Returns the names of the listeners that are for other nodes, and not for clients.
+pub(super) fn names_for_peers(settings: &Settings) -> Vec<String> {
+    let names = CONTROLLER_LISTENER_NAMES.get(settings);
+    if names.is_empty() { vec![CONTROLLER.to_owned()] } else { names }
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ use highwater_common::units;
 use highwater_core::config::declared::broker::{self, ReplicaSelector};
 use highwater_core::config::declared::coordinator::GROUP_COORDINATOR_APPEND_LINGER_MS;
 pub(crate) use highwater_core::config::declared::security::ClientAuth;
-use highwater_core::config::declared::security::SECURITY_ENFORCE;
+use highwater_core::config::declared::security::{PRINCIPAL_BUILDER_CLASS, SECURITY_ENFORCE};
 use highwater_core::config::{ConfigDef, Settings, table};
 
 pub(crate) use self::audit::AuditOutput;
@@ -194,15 +194,15 @@ impl Config {
         let kafka = &given.kafka;
         let linger_ms = u64::try_from(GROUP_COORDINATOR_APPEND_LINGER_MS.get(kafka)).ok();
 
-        let own = |key: &str| given.own.get(key).map(String::as_str);
-        let http = http_bind("node.http", own("node.http").unwrap_or("127.0.0.1:8080"), 8080, &listeners)?;
-        let registry = own("node.registry").map(|address| http_bind("node.registry", address, 8081, &listeners));
+        let http = http_bind(keys::NODE_HTTP.name(), &keys::NODE_HTTP.get(&given.own), 8080, &listeners)?;
+        let registry = keys::NODE_REGISTRY.get(&given.own);
+        let registry = registry.map(|address| http_bind(keys::NODE_REGISTRY.name(), &address, 8081, &listeners));
         Ok(Self {
             node_id,
             tls: tls::of_directory(&given)?,
             peer_tls: if nodes.is_empty() { tls::of_directory(&given)? } else { tls::for_peers(&given)? },
             nodes,
-            has_list: given.own.contains_key("cluster.nodes"),
+            has_list: keys::CLUSTER_NODES.is_set(&given.own),
             peer,
             future_peer,
             dir,
@@ -269,7 +269,7 @@ impl Config {
     /// Logs foreign classes for the names of users. One that would decide anything has stopped the start.
     fn log_unused_principal_builders(&self) {
         for (setting, class) in &self.kafka_settings {
-            if setting.ends_with("principal.builder.class") && !class.is_empty() && !security::is_kafkas(class) {
+            if setting.ends_with(PRINCIPAL_BUILDER_CLASS.name()) && !class.is_empty() && !security::is_kafkas(class) {
                 tracing::warn!(%setting, %class, "ignoring a class that cannot be loaded, because there is no JVM here");
             }
         }
@@ -289,9 +289,8 @@ impl Config {
     /// Whether a listener for clients or for peers has this name.
     fn has_listener(&self, name: &str) -> bool {
         let for_clients = self.listeners.iter().map(|listener| listener.name.as_str());
-        let peers = self.kafka_settings.get("controller.listener.names").map_or("CONTROLLER", String::as_str);
-        let for_peers = peers.split(',').map(str::trim);
-        for_clients.chain(for_peers).any(|known| known.eq_ignore_ascii_case(name))
+        let for_peers = listeners::names_for_peers(&self.kafka_settings);
+        for_clients.chain(for_peers.iter().map(String::as_str)).any(|known| known.eq_ignore_ascii_case(name))
     }
 
     /// Checks a node that has no data yet. It must know its cluster, and its directory must not contain Apache Kafka's
@@ -370,7 +369,7 @@ fn without_passwords(mut settings: Settings) -> Settings {
 /// Returns the data directory, and a mounted volume that is not used.
 fn data_dir(given: &RawConfig) -> (PathBuf, Option<PathBuf>) {
     let dir = PathBuf::from(keys::NODE_DIR.get(&given.own));
-    let volume = given.own.get("node.volumes").and_then(|volumes| volumes::mounted(volumes));
+    let volume = keys::NODE_VOLUMES.get(&given.own).and_then(|volumes| volumes::mounted(&volumes));
     match volume {
         Some(volume) if !has_data(&dir) => (volume, None),
         volume => (dir, volume),
@@ -388,7 +387,7 @@ struct NodeAddresses {
 
 fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, ConfigError> {
     let host = host_name();
-    let mut nodes = nodes::parse_nodes(given.own.get("cluster.nodes").map_or("", String::as_str))?;
+    let mut nodes = nodes::parse_nodes(&keys::CLUSTER_NODES.get(&given.own))?;
     quorum_bootstrap::assign_id(given, &mut nodes, id, &host)?;
     let this = if nodes.is_empty() { None } else { Some(nodes::this_node(&nodes, id, &host)?.clone()) };
     let name = match &this {
@@ -400,8 +399,8 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     let is_alone = nodes.len() < 2;
     let listeners = listeners::for_clients(given, &ThisHost { name, is_alone })?;
     let node_id = this.as_ref().map(|node| node.node_id).or(id).unwrap_or(1);
-    let peer = match given.own.get("node.peer") {
-        Some(peer) => Ok(Some(peer.clone())),
+    let peer = match keys::NODE_PEER.get(&given.own) {
+        Some(peer) => Ok(Some(peer)),
         None => peer_bind(given, this.as_ref(), &listeners),
     };
 

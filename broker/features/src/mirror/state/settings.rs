@@ -46,8 +46,7 @@ pub(super) fn choose(
     defaults: &BrokerSettings<'_>,
     left_out: &mut LeftOut,
 ) -> Chosen {
-    let theirs: Settings =
-        entries.iter().filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect();
+    let theirs = as_settings(entries);
     let is_compacted = CLEANUP_POLICY.get(&theirs).compact;
     if REMOTE_STORAGE_ENABLE.get(&theirs) {
         left_out.add(topic, REMOTE_STORAGE_ENABLE.name(), Reason::Tiered);
@@ -86,6 +85,11 @@ pub(super) fn choose(
         }
     }
     chosen
+}
+
+/// Returns the values that a source has listed, so that our declarations can read them.
+pub(super) fn as_settings(entries: &[ConfigEntry]) -> Settings {
+    entries.iter().filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
 }
 
 /// Before 4.0, one setting limits timestamps in both directions, unless a newer one is set. Its default is no limit; ours has one.

@@ -5,6 +5,7 @@ use highwater_client::{Client, Kind, Topic, embedded};
 use highwater_core::config::Settings;
 use highwater_core::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
+use highwater_core::config::schema::SchemaRules;
 use highwater_core::controller::Reply;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
@@ -12,7 +13,7 @@ use highwater_protocol::mirror::Severity;
 use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::pass::Pass;
-use super::settings::{Chosen, LeftOut, choose};
+use super::settings::{Chosen, LeftOut, as_settings, choose};
 use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
@@ -147,7 +148,7 @@ impl Pass<'_> {
                 if is_compacted && image.is_tiered(name) {
                     self.keep_instead_of_compacting(name, &mut settings);
                 }
-                if entries.iter().any(validates_schemas) {
+                if SchemaRules::of(&as_settings(&entries)).validates() {
                     self.check_registry_is_copied(
                         Severity::Warning,
                         "topics of the source accept only records with a schema",
@@ -225,11 +226,6 @@ impl Pass<'_> {
         self.note(Severity::Blocking, FindingKind::Topic, name, &message);
         false
     }
-}
-
-fn validates_schemas(setting: &ConfigEntry) -> bool {
-    let value = setting.value.as_deref().unwrap_or_default().trim().to_ascii_lowercase();
-    setting.name.ends_with(".schema.validation") && matches!(value.as_str(), "true" | "id" | "full")
 }
 
 /// A source gets topic ids with an upgrade, so only two ids can tell two topics apart.
