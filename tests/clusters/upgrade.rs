@@ -106,18 +106,23 @@ fn a_cluster_without_windows_is_upgraded_while_a_node_lags() {
 #[test]
 #[ignore = "needs the program of b154004a; only tests/long runs it"]
 fn a_cluster_of_release_0_3_0_is_upgraded() {
-    upgrade_and_roll_back("b154004a", finish_upgrade);
+    upgrade_and_roll_back("b154004a");
 }
 
-/// Its feature level is the newest, so there is nothing to finish.
 #[test]
 #[ignore = "needs the program of a4d44f9f; only tests/long runs it"]
 fn a_cluster_of_release_0_4_0_is_upgraded() {
-    upgrade_and_roll_back("a4d44f9f", |_| {});
+    upgrade_and_roll_back("a4d44f9f");
+}
+
+#[test]
+#[ignore = "needs the program of a2328299; only tests/long runs it"]
+fn a_cluster_of_release_0_5_0_is_upgraded() {
+    upgrade_and_roll_back("a2328299");
 }
 
 /// Old and new nodes lead and follow each other, catch up with each other, and share new topics.
-fn upgrade_and_roll_back(commit: &str, finish: fn(&Cluster)) {
+fn upgrade_and_roll_back(commit: &str) {
     let previous = released::program(commit);
     let mut cluster = Cluster::start_program(SETUP, &previous);
     let workload = Workload::start(&cluster.bootstrap());
@@ -145,7 +150,7 @@ fn upgrade_and_roll_back(commit: &str, finish: fn(&Cluster)) {
         }
         commit_a_transaction(&cluster).expect("commits");
     }
-    finish(&cluster);
+    finish_upgrade(&cluster);
     workload.recorder().writes(LOAD, WITHIN);
     check_clients(workload);
 }

@@ -733,6 +733,81 @@ fn write_archive_of_level_16() {
     pack(dir.path(), "level-16");
 }
 
+#[test]
+fn the_failed_records_partition_counts_secret_urls_and_waits_of_level_17_are_read() {
+    if !archive("level-17").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_17();
+    }
+    let dir = unpacked("level-17");
+    let process = start_at_level_17(dir.path(), "1000");
+
+    let letter: Value =
+        serde_json::from_str(&run(&process, &["dead-letter", "list", "failing", "--json"])).expect("one");
+    assert_eq!((&letter["letter"], &letter["reason"]), (&json!("jobs:0:0"), &json!("rejected: bad")));
+    let settings = table(&run(&process, &["group", "config", "failing", "--all"]));
+    assert!(settings.contains("share.retry.backoff.ms 2000"), "{settings}");
+
+    run(&process, &["topic", "add-partitions", "jobs", "--to", "2"]);
+    wait::until("the group has an offset in the added partition", mirror::DEADLINE, || {
+        table(&run(&process, &["group", "lag", "early"])).contains("jobs 1 0 0 0")
+    });
+
+    let subscription = run(&process, &["subscription", "describe", "chat", "--json"]);
+    assert!(subscription.contains("secret_url") && !subscription.contains("/token"), "{subscription}");
+
+    wait::until("the deleted topic has left the bucket", mirror::DEADLINE, || {
+        let found = Command::new("grep").args(["-rqs", "address-of-ann"]).arg(dir.path().join("bucket")).status();
+        found.expect("grep runs").code() == Some(1)
+    });
+    run(&process, &["restore", "--topic", "jobs", "--as", "back", "--yes"]);
+    assert_eq!(values(&process, "back"), "0 a, 1 b, 2 c");
+}
+
+fn start_at_level_17(dir: &Path, delete_delay_ms: &str) -> Process {
+    let bucket = format!("file://{}", dir.join("bucket").display());
+    let settings = [
+        ("remote.bucket", bucket.as_str()),
+        ("remote.backup.ms", "1000"),
+        ("remote.delete.delay.ms", delete_delay_ms),
+        ("log.retention.ms", "-1"),
+        ("offsets.retention.minutes", "2000000000"),
+        ("offsets.topic.num.partitions", "1"),
+        ("push.allow", "127.0.0.1:1"),
+    ];
+    Process::start(&Start { dir: &dir.join("data"), settings: &settings, kafka: any_port() })
+}
+
+fn write_archive_of_level_17() {
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let mut process = start_at_level_17(dir.path(), "30000");
+    run(&process, &["topic", "create", "jobs", "gone", "alerts"]);
+    produce_lines(&process, "jobs", "a\nb\n");
+    produce_lines(&process, "gone", "address-of-ann\n");
+    run(&process, &["backup", "now"]);
+    produce_lines(&process, "jobs", "c\n");
+    run(&process, &["consume", "jobs", "--group", "early", "-e"]);
+    run(
+        &process,
+        &["subscription", "create", "chat", "--topic", "alerts", "--set", "secret_url=http://127.0.0.1:1/token"],
+    );
+
+    let caller = Caller::new(process.http());
+    let received =
+        caller.post("/v1/queues/failing/receive", r#"{"topics":["jobs"],"max":1,"wait_ms":20000}"#).json(200);
+    let rejection = json!({ "reject": [{ "receipt": received["records"][0]["receipt"], "reason": "bad" }] });
+    caller.post("/v1/queues/failing/settle", &rejection.to_string()).json(200);
+
+    run(&process, &["backup", "now"]);
+    run(&process, &["topic", "delete", "gone", "--yes"]);
+    wait::until("a sweep has saved its waits", Duration::from_secs(60), || {
+        let found = Command::new("find").arg(dir.path().join("bucket")).args(["-name", "garbage"]).output();
+        !found.expect("find runs").stdout.is_empty()
+    });
+    process.kill();
+    pack(dir.path(), "level-17");
+}
+
 fn start_point_in(data: &Path) -> Option<std::path::PathBuf> {
     let logs = std::fs::read_dir(data.join("logs")).expect("lists");
     logs.map(|log| log.expect("lists").path().join("start-point")).find(|path| path.exists())

@@ -28,7 +28,7 @@ PYTHON = "target/interop/venv/bin/python -B"
 SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
-OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a", "a4d44f9f"]
+OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a", "a4d44f9f", "a2328299"]
 PIPELINES = ["logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
 ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell values".split()
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
