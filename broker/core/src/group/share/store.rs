@@ -49,6 +49,23 @@ struct ChangedQueue {
     failed: BTreeMap<i64, Option<FailedRange>>,
 }
 
+/// Why a save is not allowed.
+enum Rejection {
+    /// The queue was reset or deleted since it was loaded.
+    Replaced,
+    /// A later leader, or a later message of this one, came first.
+    Fenced,
+}
+
+impl From<Rejection> for StoreResult {
+    fn from(rejection: Rejection) -> Self {
+        match rejection {
+            Rejection::Replaced => Self::Replaced(()),
+            Rejection::Fenced => Self::Fenced(()),
+        }
+    }
+}
+
 impl GroupMachine {
     /// Decides loads, saves and checks in their order, with one entry for all.
     pub(in crate::group) fn store_queues(
@@ -93,7 +110,7 @@ impl<'a> StoreDraft<'a> {
             StoreOperation::Save(save) => Some(self.save(id, fence, save)),
             StoreOperation::Check(generation) => match self.check(&id, generation, fence) {
                 Ok(_) => Some(StoreResult::Saved(())),
-                Err(rejection) => Some(rejection),
+                Err(rejection) => Some(rejection.into()),
             },
         }
     }
@@ -184,7 +201,7 @@ impl<'a> StoreDraft<'a> {
 
     fn save(&mut self, id: QueueId, fence: Fence, mut save: Save) -> StoreResult {
         match self.check(&id, save.generation, fence) {
-            Err(rejection) => return rejection,
+            Err(rejection) => return rejection.into(),
             // The same message has come twice.
             Ok(stored) if stored == fence => return StoreResult::Saved(()),
             Ok(_) => {}
@@ -208,8 +225,8 @@ impl<'a> StoreDraft<'a> {
     }
 
     /// Checks that a save is allowed. Returns the stored fence.
-    fn check(&self, id: &QueueId, generation: Generation, fence: Fence) -> Result<Fence, StoreResult> {
-        let queue = self.queue(id).ok_or(StoreResult::Replaced(()))?;
+    fn check(&self, id: &QueueId, generation: Generation, fence: Fence) -> Result<Fence, Rejection> {
+        let queue = self.queue(id).ok_or(Rejection::Replaced)?;
         let mut is_replaced = queue.generation != generation;
         let mut is_late = fence < queue.fence;
         if planted!(OldGenerationSaves) {
@@ -222,10 +239,10 @@ impl<'a> StoreDraft<'a> {
             is_late &= fence.term == queue.fence.term;
         }
         if is_replaced {
-            return Err(StoreResult::Replaced(()));
+            return Err(Rejection::Replaced);
         }
         if is_late {
-            return Err(StoreResult::Fenced(()));
+            return Err(Rejection::Fenced);
         }
         Ok(queue.fence)
     }
