@@ -477,6 +477,15 @@ const ACCEPTED: &[Accepted] = &[
     ),
     stays(
         Some(ApiKey::CreateTopics),
+        "configs/preallocate=TRUE",
+        "topics[*].configs[*].value",
+        ("*TRUE*", "*true*"),
+        Reason::Design,
+        "In its answer to CreateTopics, Kafka repeats a setting as the client has spelled it. Highwater returns the \
+        canonical value, as both brokers do in DescribeConfigs.",
+    ),
+    stays(
+        Some(ApiKey::CreateTopics),
         "names/__*",
         "topics[*]*",
         ("*", "*"),

@@ -83,7 +83,8 @@ highwater_core::settings! {
     /// [reverse proxy](../build/http-access.md#behind-a-proxy) runs on that host.
     HTTP_TRUST_LOCAL: bool = "http.trust.local".default("true");
 
-    /// `closed` serves [`/metrics`](../operate/monitoring.md) only to callers with DESCRIBE on the cluster.
+    /// `closed` serves [`/metrics`](../operate/monitoring.md) only to callers with DESCRIBE on the cluster. With
+    /// `open`, a secured node shows aggregated series without a login.
     HTTP_METRICS: MetricsAccess = "http.metrics".default("open").any_case();
 
     /// Additional host names that callers may use for the HTTP port of a node without authentication, or `*`.
