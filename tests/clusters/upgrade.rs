@@ -16,7 +16,7 @@ use crate::rolling_restart::{NODES, SETUP, WITHIN};
 /// The load around each upgrade, in acknowledged records of our own client.
 const LOAD: usize = 500;
 /// The newest feature level of this release.
-const HIGHEST_LEVEL: i17 = 16;
+const HIGHEST_LEVEL: i16 = 17;
 /// What new nodes get. ACLs decide once all of them know ACLs.
 const WITH_ACLS: [&str; 4] =
     ["-D", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "-D", "super.users=User:ANONYMOUS"];
