@@ -444,6 +444,41 @@ fn a_consumer_that_was_waiting_continues_at_the_restored_offset() {
     while printed.recv_timeout(DEADLINE).expect("it skips no record") != "c" {}
 }
 
+/// A group came back without its partition count. Until a member returned, it got no offset in an added partition, and
+/// so missed the first records there.
+#[test]
+fn a_group_that_has_not_returned_yet_reads_added_partitions_whole() {
+    let bucket = Bucket::new();
+    let old = bucket.cluster(&[]);
+    run(&old, "topic create orders -p 1", "");
+    run(&old, "produce orders", "a\n");
+    run(&old, "consume orders --group readers -n 1", "");
+    run(&old, "group reset assigning -t orders --to end --yes", "");
+    wait_for_backup(&old);
+
+    let check = |node: &TestNode| {
+        run(node, "topic add-partitions orders --to 2", "");
+        run(node, "produce orders -p 1", "first\n");
+        assert_eq!(run(node, "consume orders --group readers -o end -e -f %v,", "").text(), "first,");
+        assert_eq!(run(node, "consume orders --group assigning -o end -e -f %v,", "").text(), "");
+    };
+
+    let restored = bucket.cluster(&[]);
+    run(&restored, &format!("restore {} --yes", id_of(&old)), "");
+    check(&restored);
+
+    let promoted = bucket.cluster(&[("mirror.allow", "127.0.0.1:*")]);
+    run(&promoted, &format!("mirror create old --source {}", old.process.kafka()), "");
+    run(&promoted, "mirror status old --wait 60s", "");
+    run(&promoted, "mirror promote old --yes", "");
+    run(&promoted, "mirror delete old --yes", "");
+    check(&promoted);
+
+    run(&old, "topic delete orders --yes", "");
+    run(&old, "restore --topic orders --yes", "");
+    check(&old);
+}
+
 #[test]
 fn a_restore_needs_alter_and_says_if_the_backup_takes_that_away() {
     let bucket = Bucket::new();

@@ -7,6 +7,9 @@
 //! topic grows, one entry commits offset 0 in the added partitions and raises the count. From then on these are
 //! ordinary offsets: they can be reset, be deleted and expire, and do not come back. The cost is one record for each
 //! topic of a group, and a look at all groups whenever topics change.
+//!
+//! A stopped group gets no assignment. If it had members before level 17, its committed offsets say which topics to
+//! count. If it comes from a backup or a mirror, the counts come with its offsets.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +18,7 @@ use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 
 use super::mirror::COPIED;
 use super::uncommitted::assigned_partitions;
-use super::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH, Reply, embedded, offsets};
+use super::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH, Reply, SavedGroup, embedded, offsets};
 use crate::controller::image::{Image, Topic};
 use crate::machine::LeaderContext;
 use crate::memory::MemoryRoom;
@@ -42,7 +45,26 @@ impl GroupMachine {
         }
     }
 
-    /// Finds the groups that lack the count of an assigned topic, or whose topics have grown.
+    /// Adds the partition counts that come with the offsets of a restored or mirrored group, unless the group has its
+    /// own. The topics need not exist yet.
+    pub(super) fn restore_counts(&self, saved: &SavedGroup, image: &Image, out: &mut Decision) {
+        if !image.has_partition_counts() {
+            return;
+        }
+
+        let mut names = BTreeSet::new();
+        for offset in &saved.offsets {
+            let Some(partitions) = offset.partition_count else { continue };
+            let topic_id = offset.topic_uuid();
+            let has_count = self.partition_counts.get_by_id(&saved.id, &offset.topic, topic_id).is_some();
+            if !has_count && names.insert(&offset.topic) {
+                let value = PartitionCountValue { topic_id, partitions };
+                out.changes.push(Change::partition_count(&saved.id, &offset.topic, Some(&value)));
+            }
+        }
+    }
+
+    /// Finds the groups that lack the count of a topic that they use, or whose topics have grown.
     pub(super) fn find_outdated_counts(&mut self, image: &Image) {
         if !image.has_partition_counts() {
             return;
@@ -95,12 +117,17 @@ impl GroupMachine {
         false
     }
 
-    /// Returns the names of the existing topics that a group has a count for, or whose partitions its members have.
+    /// Returns the names of the existing topics that a group has a count for, or whose partitions its members have. If
+    /// consumers have ever joined the group, the topics with committed offsets count too.
     fn used_topics<'a>(&self, id: &str, group: &Group, image: &'a Image) -> BTreeSet<&'a str> {
         let mut names: BTreeSet<&str> = assigned_partitions(group, image).into_keys().map(|(name, _)| name).collect();
         for name in self.partition_counts.topics(id) {
             let topic = image.topic(name).filter(|topic| self.partition_counts.get(id, topic).is_some());
             names.extend(topic.map(|topic| topic.name.as_str()));
+        }
+
+        if has_had_consumers(group) {
+            names.extend(self.offsets.existing_topics(id, image).map(|topic| topic.name.as_str()));
         }
         names
     }
@@ -174,6 +201,15 @@ fn assigned_topics<'a>(reply: &Reply, image: &'a Image) -> Vec<&'a Topic> {
         _ => {}
     }
     topics
+}
+
+/// Whether consumers have ever joined a group. Those that assign their own partitions only commit.
+fn has_had_consumers(group: &Group) -> bool {
+    match group {
+        Group::Classic(group) => group.has_consumers(),
+        Group::Consumer(..) => true,
+        Group::Share(_) => false,
+    }
 }
 
 /// Whether the leader of a classic group has assigned a partition, which need not exist.

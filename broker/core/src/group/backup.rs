@@ -57,6 +57,10 @@ pub struct SavedOffset {
     /// The failed records that a queue keeps, in ascending order.
     #[prost(message, repeated, tag = "8")]
     pub failed: Vec<FailedRange>,
+    /// How many partitions of the topic a consumer group knows about. It starts later ones at offset 0. A group whose
+    /// consumers assign their own partitions has no count.
+    #[prost(int32, optional, tag = "9")]
+    pub partition_count: Option<i32>,
 }
 
 /// A queue that also knows which records after its first unfinished one are done.
@@ -116,7 +120,7 @@ impl GroupMachine {
         let consumers = self.offsets.groups().map(|id| SavedGroup {
             id: id.clone(),
             share_origin: None,
-            offsets: self.offsets.back_up(id, image),
+            offsets: self.offsets.back_up(id, &self.partition_counts, image),
         });
         let shares = self.groups.keys().filter_map(|id| self.back_up_queues(id, image));
         consumers.chain(shares).filter(|group| !group.offsets.is_empty()).collect()
@@ -161,6 +165,7 @@ impl GroupMachine {
             };
             out.changes.push(Change::offset(&offsets::key(&saved.id, &offset.topic, offset.partition), Some(&value)));
         }
+        self.restore_counts(saved, image, out);
         Restored::Done
     }
 

@@ -30,6 +30,8 @@ impl GroupMachine {
             return Restored::Taken;
         }
 
+        self.restore_counts(&source, image, out);
+
         let mut result = Restored::Done;
         for offset in source.offsets {
             let key = offsets::key(&source.id, &offset.topic, offset.partition);

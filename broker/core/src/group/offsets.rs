@@ -17,8 +17,9 @@ use uuid::Uuid;
 use super::memory::ID_COPIES;
 use super::mirror::COPIED;
 use super::offset_expiry::RetentionStart;
+use super::partition_counts::PartitionCounts;
 use super::{ReportedOffset, SavedOffset, records};
-use crate::controller::image::Image;
+use crate::controller::image::{Image, Topic};
 use crate::machine::LeaderContext;
 use crate::record::Change;
 
@@ -100,6 +101,16 @@ impl Offsets {
         topics.map(|(name, partitions)| (name.as_str(), partitions.len()))
     }
 
+    /// Returns the topics in which a group has offsets. The offsets of a deleted topic of the same name do not count.
+    pub(super) fn existing_topics<'a>(&self, group: &str, image: &'a Image) -> impl Iterator<Item = &'a Topic> {
+        let topics = self.by_group.get(group).into_iter().flatten();
+        topics.filter_map(move |(name, offsets)| {
+            let topic: &Topic = image.topic(name)?;
+            let has_offset = offsets.values().any(|value| value.topic_id.is_nil() || value.topic_id == topic.id);
+            has_offset.then_some(topic)
+        })
+    }
+
     /// Returns the partitions of a topic in which a group has offsets.
     pub(super) fn partitions(&self, group: &str, topic: &str) -> impl Iterator<Item = i32> {
         let offsets = self.by_group.get(group).and_then(|topics| topics.get(topic));
@@ -165,8 +176,8 @@ impl Offsets {
         reported
     }
 
-    /// Returns all offsets of a group. The image may not have their topics yet.
-    pub(super) fn back_up(&self, group: &str, image: &Image) -> Vec<SavedOffset> {
+    /// Returns all offsets of a group, with its partition counts. The image may not have their topics yet.
+    pub(super) fn back_up(&self, group: &str, counts: &PartitionCounts, image: &Image) -> Vec<SavedOffset> {
         let mut saved = Vec::new();
         for (key, value) in self.of(group) {
             let mut topic_id = value.topic_id;
@@ -174,6 +185,7 @@ impl Offsets {
                 let Some(topic) = image.topic(&key.topic) else { continue };
                 topic_id = topic.id;
             }
+            let partition_count = counts.get_by_id(group, &key.topic, topic_id);
             saved.push(SavedOffset {
                 topic_id: topic_id.as_bytes().to_vec(),
                 topic: key.topic,
@@ -183,6 +195,7 @@ impl Offsets {
                 metadata: value.metadata.clone(),
                 queue: None,
                 failed: Vec::new(),
+                partition_count,
             });
         }
         saved

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_protocol::coordinator_record::{PartitionCountKey, PartitionCountValue};
+use uuid::Uuid;
 
 use crate::controller::image::Topic;
 use crate::record::Change;
@@ -56,8 +57,13 @@ impl PartitionCounts {
 
     /// Returns a group's count for a topic. The count of a deleted topic does not apply to a new one of the same name.
     pub(super) fn get(&self, group: &str, topic: &Topic) -> Option<i32> {
-        let count = self.by_group.get(group)?.get(&topic.name)?;
-        (count.topic_id == topic.id).then_some(count.partitions)
+        self.get_by_id(group, &topic.name, topic.id)
+    }
+
+    /// Returns a group's count for the topic with this name and id, which the image may lack.
+    pub(super) fn get_by_id(&self, group: &str, topic: &str, topic_id: Uuid) -> Option<i32> {
+        let count = self.by_group.get(group)?.get(topic)?;
+        (count.topic_id == topic_id).then_some(count.partitions)
     }
 
     /// Whether a group has a count for a topic of this name.

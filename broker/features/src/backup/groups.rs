@@ -167,6 +167,10 @@ pub(super) fn fit(mut groups: Vec<SavedGroup>, survey: &Survey, report: &mut Rep
                 saved.offset = offset;
                 saved.leader_epoch = -1;
             }
+            // The backup of the groups may be newer than that of the topics.
+            if let Some(restored) = survey.partition_count(saved.topic_uuid()) {
+                saved.partition_count = saved.partition_count.map(|count| count.min(restored));
+            }
             true
         });
     }

@@ -225,6 +225,11 @@ impl Survey {
         }
     }
 
+    /// Returns the number of partitions with which a topic comes back.
+    pub(super) fn partition_count(&self, topic_id: Uuid) -> Option<i32> {
+        i32::try_from(self.0.get(&topic_id)?.len()).ok()
+    }
+
     /// Adds the topics to a report, and what they lack.
     pub(super) fn report(&self, cluster_id: Uuid, topics: &[SavedTopic], report: &mut Report) {
         for topic in topics {

@@ -36,6 +36,7 @@ impl GroupMachine {
                 metadata: String::new(),
                 queue: None,
                 failed: shorten(queues.failed((topic.id, partition.index)), failed_bytes),
+                partition_count: None,
             }));
         }
         Some(SavedGroup { id: id.to_owned(), share_origin: Some(group.value.origin), offsets })

@@ -33,9 +33,10 @@ impl TestGroup {
                 vec![Edit::ended((0..).zip(numbers).map(end).collect())]
             }
             "delete-mirror" => vec![Edit::new(&mirror, Action::Delete(()))],
-            // `copy GROUP OFFSET OFFSET`
+            // `copy GROUP OFFSET OFFSET`, with `counted` for a group that consumers have joined
             "copy" => {
-                let first = SavedOffset { topic_id, topic: "t".to_owned(), ..SavedOffset::default() };
+                let partition_count = command.has("counted").then_some(2);
+                let first = SavedOffset { topic_id, topic: "t".to_owned(), partition_count, ..SavedOffset::default() };
                 let offsets =
                     (0..).zip(numbers).map(|(partition, offset)| SavedOffset { partition, offset, ..first.clone() });
                 let share_origin = command.has("share").then_some(Origin::Members.into());

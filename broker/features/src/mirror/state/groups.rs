@@ -29,12 +29,16 @@ const WITH_GROUPS: i16 = 8;
 const WITH_NAMES: i16 = 9;
 /// The last version of DescribeShareGroupOffsets for which the source does not measure lag.
 const WITHOUT_LAG: i16 = 0;
+/// The protocol types of groups that consumers have joined.
+const CONSUMER_PROTOCOL_TYPES: [&str; 2] = ["consumer", "streams"];
 
 /// A group of the source.
 pub(super) struct SourceGroup {
     pub(super) id: String,
     /// Only a share group has one.
     pub(super) origin: Option<Origin>,
+    /// Whether consumers have joined it. Those that assign their own partitions only commit.
+    pub(super) has_had_consumers: bool,
     pub(super) offsets: Vec<SourceOffset>,
 }
 
@@ -98,7 +102,8 @@ impl Pass<'_> {
 
         let mut consumers = Vec::new();
         let mut shares = Vec::new();
-        for ListedGroup { group_id, group_type, .. } in listed.groups {
+        let mut joined = BTreeSet::new();
+        for ListedGroup { group_id, group_type, protocol_type, .. } in listed.groups {
             if !self.source.settings.wants_group(&group_id) {
                 continue;
             }
@@ -109,6 +114,9 @@ impl Pass<'_> {
                 );
                 self.note(Severity::Warning, FindingKind::Feature, &group_id, &message);
             }
+            if CONSUMER_PROTOCOL_TYPES.contains(&protocol_type.as_str()) {
+                joined.insert(group_id.clone());
+            }
             if group_type.eq_ignore_ascii_case("share") {
                 shares.push(group_id);
             } else {
@@ -117,6 +125,9 @@ impl Pass<'_> {
         }
 
         let mut groups = self.read_consumer_groups(client, broker, &consumers).await?;
+        for group in &mut groups {
+            group.has_had_consumers = joined.contains(&group.id);
+        }
         if !shares.is_empty() {
             groups.extend(self.read_queues(client, broker, shares).await?);
         }
@@ -176,7 +187,7 @@ impl Pass<'_> {
                 }
             }
             if self.is_answered(&id, answer.error_code) {
-                groups.push(SourceGroup { id, origin: None, offsets });
+                groups.push(SourceGroup { id, origin: None, has_had_consumers: false, offsets });
             }
         }
         Ok(FetchedOffsets { groups, takes_several })
@@ -216,9 +227,10 @@ impl Pass<'_> {
                 let id = answer.group_id;
                 if subscriptions.as_ref().is_some_and(|names| names.contains(&id)) {
                     // A subscription here needs its name, and no group may have that.
-                    groups.push(SourceGroup { id: position_group(&id), origin: None, offsets });
+                    let id = position_group(&id);
+                    groups.push(SourceGroup { id, origin: None, has_had_consumers: false, offsets });
                 } else {
-                    groups.push(SourceGroup { id, origin: Some(after.origin), offsets });
+                    groups.push(SourceGroup { id, origin: Some(after.origin), has_had_consumers: false, offsets });
                 }
             }
         }

@@ -115,11 +115,11 @@ impl Pass<'_> {
         let (metadata, _) = embedded::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
 
         let mut saved_groups = Vec::new();
-        for SourceGroup { id, origin, offsets } in groups {
+        for SourceGroup { id, origin, has_had_consumers, offsets } in groups {
             let mut saved_offsets = Vec::new();
             for offset in offsets {
                 if let Some(source_topic) = metadata.topics.get(&offset.topic) {
-                    saved_offsets.extend(in_local_topic(&image, source_topic, offset));
+                    saved_offsets.extend(in_local_topic(&image, source_topic, offset, has_had_consumers));
                 }
             }
             if !saved_offsets.is_empty() {
@@ -204,13 +204,21 @@ impl LocalRanges {
     }
 }
 
-/// Returns an offset with the id of its topic's copy, if it is set and this cluster has its partition.
-fn in_local_topic(image: &Image, source_topic: &Topic, source_offset: SourceOffset) -> Option<SavedOffset> {
+/// Returns an offset with the id of its topic's copy, if it is set and this cluster has its partition. For a group that
+/// consumers have joined, it has the copy's partition count.
+fn in_local_topic(
+    image: &Image,
+    source_topic: &Topic,
+    source_offset: SourceOffset,
+    has_had_consumers: bool,
+) -> Option<SavedOffset> {
     let SourceOffset { topic, partition, offset, metadata, failed } = source_offset;
     let own = image.mirrors.topic(&source_topic.name)?;
     if !is_same_topic(own, source_topic.id) || offset < 0 || image.partition(own.uuid(), partition).is_none() {
         return None;
     }
+
+    let partitions = i32::try_from(image.topic_by_id(own.uuid())?.partitions.len()).ok()?;
     Some(SavedOffset {
         topic_id: own.id.clone(),
         topic,
@@ -220,6 +228,7 @@ fn in_local_topic(image: &Image, source_topic: &Topic, source_offset: SourceOffs
         metadata,
         queue: None,
         failed,
+        partition_count: has_had_consumers.then_some(partitions),
     })
 }
 
