@@ -20,12 +20,16 @@ use super::record_check::{BatchError, RecordCheck};
 pub(super) const INFLATED_HERE: usize = 1 << 20;
 /// A compressed batch above this size hardly ever stays within [`INFLATED_HERE`].
 const COMPRESSED_HERE: usize = INFLATED_HERE / 4;
+/// Bytes that may be decompressed in one turn of a producer on a thread for heavy work.
+const INFLATED_IN_TURN: usize = 64 << 20;
 
 /// How much work [`prepare`] may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum WorkLimit {
     /// Only work that takes about as long as the rest of a request.
     Small,
+    /// All work for a batch whose records are no larger than clients usually make them.
+    Turn,
     /// All work that is necessary.
     Unlimited,
 }
@@ -69,7 +73,8 @@ pub(super) fn prepare(
     let topic_limit = if needs_records { config.max_decompressed_bytes } else { usize::MAX };
     let limit = match work_limit {
         WorkLimit::Small if producer_codec != Compression::None => topic_limit.min(INFLATED_HERE),
-        WorkLimit::Small | WorkLimit::Unlimited => topic_limit,
+        WorkLimit::Turn if producer_codec != Compression::None => topic_limit.min(INFLATED_IN_TURN),
+        WorkLimit::Small | WorkLimit::Turn | WorkLimit::Unlimited => topic_limit,
     };
     let check = match check_records(&batch, &header, config, clock, limit) {
         Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < topic_limit => {
@@ -205,11 +210,21 @@ mod tests {
         let bomb = builder.build().expect("builds");
         let compacted = [("cleanup.policy", "compact")];
         assert!(prepared(bomb.clone(), &compacted, WorkLimit::Small).is_none());
-        assert!(prepared(bomb, &compacted, WorkLimit::Unlimited).is_some());
+        assert!(prepared(bomb, &compacted, WorkLimit::Turn).is_some());
         let small = batch(Compression::None, &[WALL], WALL);
         let packs = [("compression.type", "zstd"), ("compression.zstd.level", "22")];
         assert!(prepared(small.clone(), &packs, WorkLimit::Small).is_none());
-        let (_, header, _) = prepared(small, &packs, WorkLimit::Unlimited).expect("is done");
+        let (_, header, _) = prepared(small, &packs, WorkLimit::Turn).expect("is done");
         assert_eq!(header.compression(), Ok(Compression::Zstd));
+    }
+
+    /// A producer of such batches on two topics held both threads of a node for seconds.
+    #[test]
+    fn a_huge_batch_does_not_fit_into_a_turn() {
+        let mut builder = BatchBuilder::new(Compression::Zstd);
+        builder.push(&Record { value: Some(vec![0; INFLATED_IN_TURN].into()), ..Record::default() });
+        let huge = builder.build().expect("builds");
+        assert!(prepared(huge.clone(), &[], WorkLimit::Turn).is_none());
+        assert!(prepared(huge, &[], WorkLimit::Unlimited).is_some());
     }
 }

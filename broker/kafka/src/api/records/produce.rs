@@ -23,6 +23,7 @@ use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
 use highwater_protocol::records::compression::{Compression, window_bytes};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::{ByTopic, by_topic};
+use highwater_services::base::sharing::Party;
 use highwater_services::base::traffic::{Direction, Volume};
 use highwater_services::prefix_limits::{DiskClaim, RESERVATION_WAIT};
 use highwater_services::queue::LETTER_CLIENT_ID;
@@ -193,19 +194,35 @@ async fn finish_preparation(
     options: &ProduceOptions,
     mut append: PartitionAppend,
 ) -> Result<PartitionAppend, ProduceError> {
-    let config = options.config(&append.replica);
     if matches!(append.records, AppendRecords::Deferred(..)) {
         decompression_turn::wait().await;
+        let config = options.config(&append.replica);
         append = append.prepare(&config, context.shell.clock(), WorkLimit::Small)?;
     }
 
-    let AppendRecords::Batch(PreparedBatch::Heavy(batch, _)) = &append.records else { return Ok(append) };
     let party = context.party(&append.replica.key().topic);
-    let clock = context.shell.clock();
+    append = prepare_heavy(&context.shell, options, append, party, WorkLimit::Turn).await?;
+
+    // What is left may take seconds. All such batches count as one caller, so they leave half of the threads to others.
+    let huge_batches = Party::new("", "huge batches", ());
+    prepare_heavy(&context.shell, options, append, huge_batches, WorkLimit::Unlimited).await
+}
+
+/// Prepares a batch on a thread for heavy work, if it needs one.
+async fn prepare_heavy(
+    shell: &Shell,
+    options: &ProduceOptions,
+    append: PartitionAppend,
+    party: Party,
+    work_limit: WorkLimit,
+) -> Result<PartitionAppend, ProduceError> {
+    let AppendRecords::Batch(PreparedBatch::Heavy(batch, _)) = &append.records else { return Ok(append) };
+    let config = options.config(&append.replica);
+    let clock = shell.clock();
     let work_bytes = memory_needed(&config);
     let window_bytes = window_bytes(batch);
-    let work = move || append.prepare(&config, clock, WorkLimit::Unlimited);
-    let prepared = context.shell.heavy.run_with_window(party, work_bytes, window_bytes, work).await;
+    let work = move || append.prepare(&config, clock, work_limit);
+    let prepared = shell.heavy.run_with_window(party, work_bytes, window_bytes, work).await;
     // A panic there closes the connection, as it does on this thread.
     prepared.expect("preparing the records must not panic")
 }
