@@ -154,6 +154,23 @@ fn nothing_is_deleted_if_its_backup_fails_and_each_error_has_advice_that_works()
     fails(&broker, NOT_FOUND, "topic describe orders", "orders");
 }
 
+/// Any open transaction made the backup incomplete, and so prevented the trim of much older records.
+#[test]
+fn a_trim_needs_a_backup_only_of_the_records_that_it_deletes() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[RARE_BACKUPS]);
+    run(&broker, "produce orders --create", "a\nb\n");
+    run(&broker, "backup now", "");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let client = runtime.block_on(Client::builder(broker.process.kafka().to_string()).connect()).expect("connects");
+    let mut producer = runtime.block_on(client.producer().transactional("shop").build()).expect("builds");
+    let transaction = runtime.block_on(producer.begin()).expect("begins");
+    runtime.block_on(transaction.send(Record::new("orders").value("open"))).expect("is written");
+
+    fails(&broker, ERROR, "topic trim orders --offset 3 --yes", "an open transaction holds back");
+    assert_eq!(object(&broker, "topic trim orders --offset 2 --yes")["log_start_offset"], 2);
+}
+
 /// The topic was closed for its last backup. It would have rejected producers for another 30 s.
 #[test]
 fn a_topic_whose_last_backup_fails_takes_records_again_at_once() {

@@ -14,7 +14,9 @@ use super::report::{Report, ReportedTopic};
 use super::tasks::{Task, partitions_of};
 
 /// Reports the topic with the time at which its backup was complete, or nothing if it gets no backups.
-pub async fn back_up_before_trim(shell: &Shell, name: &str) -> Result<Report, Rejection> {
+///
+/// The cause of a failure may name the bucket, so the error has it only with `shows_cause`.
+pub async fn back_up_before_trim(shell: &Shell, name: &str, shows_cause: bool) -> Result<Report, Rejection> {
     let mut report = Report::default();
     let image = shell.image();
     let Some(topic) = image.topic(name) else { return Ok(report) };
@@ -26,11 +28,11 @@ pub async fn back_up_before_trim(shell: &Shell, name: &str) -> Result<Report, Re
     let deadline = Some(Instant::now() + TRIM_BACKUP_TIME);
     let task = Task { patience: LAST_BACKUP_PATIENCE, deadline, ..Task::new(TaskKind::BackUp) };
     let partitions = task.run(shell, partitions_of(topic)).await;
-    // The cause may name the bucket, which the client need not be allowed to know.
-    if let Some((_, partition)) =
-        partitions.values().find(|partition| !partition.is_done).map(|partition| partition.id())
-    {
-        let message = format!("partition {partition} has not finished: `highwater backup now` names the cause");
+    if let Some(unfinished) = partitions.values().find(|partition| !partition.is_done) {
+        let (_, partition) = unfinished.id();
+        let cause = unfinished.obstacle.as_deref().filter(|_| shows_cause);
+        let cause = cause.unwrap_or("seeing the cause needs DESCRIBE on the cluster");
+        let message = format!("partition {partition} has not finished: {cause}");
         return Err(Rejection::new(ErrorCode::KafkaStorageError, message));
     }
 

@@ -1,5 +1,7 @@
 //! `topic trim`: deletes the oldest records of a topic, with Kafka's DeleteRecords.
 
+use std::collections::BTreeMap;
+
 use highwater_client::Kind;
 use highwater_client::admin::Admin;
 use highwater_common::partitions::Partitions;
@@ -52,7 +54,11 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     };
     let resolved = resolve(&client.admin(), name, &partitions, [arguments.offset]).await?;
     // After the offsets are known, so that the backup has all records before them.
-    let saved_at = if arguments.no_backup { None } else { back_up(&client.admin(), name).await? };
+    let mut cuts = Vec::new();
+    for (partition, offsets) in partitions.iter().zip(&resolved) {
+        cuts.extend(offsets.iter().map(|[offset]| (*partition, *offset)));
+    }
+    let saved_at = if arguments.no_backup { None } else { back_up(&client.admin(), name, &cuts).await? };
     let time = saved_at.map_or_else(|| "TIME".to_owned(), |ms| ms.to_string());
 
     let mut rows = Vec::new();
@@ -83,15 +89,25 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the time of the backup, if the cluster makes backups.
-async fn back_up(admin: &Admin, name: &str) -> Result<Option<i64>, Failure> {
+/// Backs up the records before these partitions' offsets. Returns the time of the backup, if a complete one was made.
+async fn back_up(admin: &Admin, name: &str, cuts: &[(i32, i64)]) -> Result<Option<i64>, Failure> {
     match admin.back_up_topic(name).await {
         Ok(saved_at) => Ok(saved_at),
         // The trim needs the same right, and reports that itself.
         Err(error) if error.kind() == Kind::Denied => Ok(None),
+        // An open transaction or another partition may hold back only records that stay.
+        Err(_) if is_in_bucket(admin, name, cuts).await => Ok(None),
         Err(error) => Err(Failure::Error(format!(
             "no record is deleted, because the backup failed ({error}). Try again, or add --no-backup to trim \
              without one"
         ))),
     }
+}
+
+/// Whether the bucket is known to have all records before these partitions' offsets.
+async fn is_in_bucket(admin: &Admin, name: &str, cuts: &[(i32, i64)]) -> bool {
+    let Ok(ends) = admin.backup_ends(name).await else { return false };
+    let ends: BTreeMap<i32, i64> =
+        ends.iter().filter(|end| end.is_whole).map(|end| (end.partition, end.offset)).collect();
+    cuts.iter().all(|(partition, offset)| ends.get(partition).is_some_and(|end| end >= offset))
 }

@@ -98,8 +98,9 @@ fn back_up_topic(context: &RequestContext, name: String) -> Answer {
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Delete))));
     }
     let shell = Arc::clone(&context.shell);
+    let sees_causes = context.rights(&shell.image()).may(Operation::Describe, Resource::Cluster);
     context.respond_exclusively(async move {
-        match back_up_before_trim(&shell, &name).await {
+        match back_up_before_trim(&shell, &name, sees_causes).await {
             Ok(report) => RestoreBackupResponse { topics: report.into_fields().0, ..Default::default() },
             Err(rejection) => failed(rejection),
         }
