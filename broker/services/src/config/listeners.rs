@@ -326,7 +326,8 @@ fn check_reachable(key: &str, host: &str) -> Result<(), ConfigError> {
 }
 
 fn is_this_host(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+    host.eq_ignore_ascii_case("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|address| address.to_canonical().is_loopback())
 }
 
 fn is_every_address(host: &str) -> bool {

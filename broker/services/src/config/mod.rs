@@ -639,6 +639,7 @@ mod tests {
     fn other_ports_stay_off_the_network_if_the_kafka_port_does() {
         for (listeners, nodes, peer, http) in [
             ("PLAINTEXT://127.0.0.1:9092", "1=a:1,2=b:2", "a:1", "127.0.0.1:8080"),
+            ("PLAINTEXT://[::ffff:127.0.0.1]:9092", "1=a:1,2=b:2", "a:1", "127.0.0.1:8080"),
             ("PLAINTEXT://[::1]:9092,CONTROLLER://:3", "1=localhost:3,2=localhost:4", "127.0.0.1:3", "127.0.0.1:8080"),
             ("PLAINTEXT://localhost:9092,CONTROLLER://0.0.0.0:3", "1=a:3,2=b:3", "0.0.0.0:3", "127.0.0.1:8080"),
             ("PLAINTEXT://:9092,CONTROLLER://:3", "1=a:3,2=b:3", "0.0.0.0:3", "0.0.0.0:8080"),
