@@ -7,12 +7,6 @@ use super::declared::share_coordinator::{
 use super::describe::BrokerSettings;
 use super::group::LimitedValue;
 use super::{ConfigType, Settings, Value};
-use crate::queue::Origin;
-
-/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the
-/// first.
-const TOOLS_BACKOFF_MS: i64 = 2_000;
-const TOOLS_ATTEMPTS: i32 = 10;
 
 crate::choice! {
     /// Which records of transactions a reader gets.
@@ -94,23 +88,9 @@ impl ShareConfig {
         }
     }
 
-    /// Returns the defaults that differ from Kafka's in a group of this origin.
-    pub fn defaults(&self, origin: Origin) -> Settings {
-        let mut defaults = Settings::new();
-        let mut set = |name: &str, value: String| defaults.insert(name.to_owned(), value);
-
-        // Users of our tools expect a queue: everything that was sent, and nothing that was taken back.
-        if origin.is_own_tool() {
-            set(SHARE_AUTO_OFFSET_RESET.name(), "earliest".to_owned());
-            set(SHARE_ISOLATION_LEVEL.name(), "read_committed".to_owned());
-        }
-        if origin == Origin::Tools {
-            set(SHARE_RETRY_BACKOFF_MS.name(), TOOLS_BACKOFF_MS.to_string());
-            if !self.has_attempt_limit {
-                set(SHARE_DELIVERY_COUNT_LIMIT.name(), self.attempt_limit.nearest(TOOLS_ATTEMPTS).to_string());
-            }
-        }
-        defaults
+    /// Returns the default for the attempts of a group that would prefer this many, or `None` if the nodes set it.
+    pub(crate) fn default_attempts(&self, preferred: i32) -> Option<i32> {
+        (!self.has_attempt_limit).then(|| self.attempt_limit.nearest(preferred))
     }
 
     /// Returns the settings in force for a group that has set `own`.

@@ -69,11 +69,11 @@ const UPTIME_LEVEL: i16 = 17;
 const VALIDATED_BATCHES_LEVEL: i16 = 17;
 /// The level from which on the URL of a subscription can be secret. Older releases would deliver nothing for it.
 const SECRET_URLS_LEVEL: i16 = 17;
-/// The newest level of this release.
-const HIGHEST_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
 /// out of their snapshots.
 const PARTITION_COUNTS_LEVEL: i16 = 17;
+/// The newest level of this release.
+const HIGHEST_LEVEL: i16 = 17;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 

@@ -2,13 +2,39 @@
 
 use super::{Origin, QueueId};
 use crate::cluster::Cluster;
+use crate::config::Settings;
 use crate::config::declared::group::{
-    LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_ISOLATION_LEVEL,
-    SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
+    LETTER_COPY_RECORD, LETTER_ON_FAILURE, LETTER_TOPIC, SHARE_AUTO_OFFSET_RESET, SHARE_DELIVERY_COUNT_LIMIT,
+    SHARE_ISOLATION_LEVEL, SHARE_RECORD_MAX_AGE_MS, SHARE_RENEW_ACKNOWLEDGE_ENABLE, SHARE_RETRY_BACKOFF_MS,
 };
-use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset};
+use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset, ShareConfig};
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
+
+/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
+const TOOLS_BACKOFF_MS: i64 = 2_000;
+const TOOLS_ATTEMPTS: i32 = 10;
+
+impl Origin {
+    /// Returns the defaults that differ from Kafka's in a group of this origin.
+    pub fn defaults(self, broker: &ShareConfig) -> Settings {
+        let mut defaults = Settings::new();
+        let mut set = |name: &str, value: String| defaults.insert(name.to_owned(), value);
+
+        // Users of our tools expect a queue: everything that was sent, and nothing that was taken back.
+        if self.is_own_tool() {
+            set(SHARE_AUTO_OFFSET_RESET.name(), "earliest".to_owned());
+            set(SHARE_ISOLATION_LEVEL.name(), "read_committed".to_owned());
+        }
+        if self == Self::Tools {
+            set(SHARE_RETRY_BACKOFF_MS.name(), TOOLS_BACKOFF_MS.to_string());
+            if let Some(attempts) = broker.default_attempts(TOOLS_ATTEMPTS) {
+                set(SHARE_DELIVERY_COUNT_LIMIT.name(), attempts.to_string());
+            }
+        }
+        defaults
+    }
+}
 
 /// How the queues of a group behave.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -105,7 +131,7 @@ impl QueueSettings {
     }
 
     fn of_group(cluster: &Cluster, group: &str, origin: Origin) -> Self {
-        let mut with_defaults = cluster.group_config.share.defaults(origin);
+        let mut with_defaults = origin.defaults(&cluster.group_config.share);
         with_defaults.extend(cluster.image.settings(ResourceType::Group, group).clone());
         let own = &with_defaults;
         let limited = cluster.group_config.share.for_group(own);

@@ -155,7 +155,7 @@ fn entries(
     let keys = resource.configuration_keys.as_deref().unwrap_or_default();
     let mut group_defaults = Settings::new();
     if kind == ResourceType::Group {
-        group_defaults = context.shell.node.cluster().group_config.share.defaults(origins.of(name)?);
+        group_defaults = origins.of(name)?.defaults(&context.shell.node.cluster().group_config.share);
     }
 
     let mut entries = Vec::new();
