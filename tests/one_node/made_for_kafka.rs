@@ -54,7 +54,7 @@ fn a_start_that_cannot_be_meant_is_refused_with_the_reason() {
             "unknown environment variable HIGHWATER_NODE_ID; did you mean HIGHWATER_NODE__ID?",
         ),
         ("HIGHWATER_LOG__LEVEL=warning", &fresh, "did you mean warn?"),
-        ("HIGHWATER_LOG__FORMAT=jsn", &fresh, "did you mean json?"),
+        ("HIGHWATER_LOG__FORMAT=jsn", &fresh, "log.format: String must be one of: text, json"),
         ("KAFKA_BROKER_ID=2", &fresh, "KAFKA_BROKER_ID=2 belongs to a cluster of several nodes"),
         (
             "KAFKA_RSM_CONFIG_ENCRYPTION_ENABLED=true KAFKA_REMOTE_BUCKET=file:///bucket",

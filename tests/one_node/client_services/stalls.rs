@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_client::admin::NewTopic;
 use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
 use highwater_client::{Client, GroupProtocol, Record, TopicPartition};
 use highwater_tests::node::TestNode;
@@ -39,7 +40,8 @@ async fn each_long_wait_is_logged_with_its_reason() -> Result<(), Box<dyn std::e
     let _alone = client.consumer().topic("t").build().await?;
     let classic = client.consumer().group("c").topic("t").build().await?;
     let newer = client.consumer().group("d").topic("t").protocol(GroupProtocol::Consumer).build().await?;
-    let mut queue = client.share_consumer("e").topic("t").build().await?;
+    client.admin().create_topic(NewTopic::new("empty"), false).await?;
+    let mut queue = client.share_consumer("e").topic("empty").build().await?;
     wait::until_async("the queue is assigned", DEADLINE, async || {
         queue.poll(1, Duration::ZERO).await.is_ok() && !queue.assignment().is_empty()
     })
