@@ -1,5 +1,6 @@
 //! Errors, sorted by what the caller can do about them.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use highwater_protocol::acl::Operation;
@@ -81,11 +82,22 @@ pub struct Error {
     code: Option<ErrorCode>,
     possibly_written: bool,
     denial: Option<Arc<Denial>>,
+    unreadable: Option<Arc<UnreadableBatch>>,
+}
+
+/// For the archive: a stored batch that a consumer has to skip to get any further. Not a stable API.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct UnreadableBatch {
+    pub partition: i32,
+    /// The offsets of the batch, from the consumer's position on.
+    pub offsets: Range<i64>,
+    pub reason: String,
 }
 
 impl Error {
     pub(crate) fn new(kind: Kind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), code: None, possibly_written: false, denial: None }
+        Self { kind, message: message.into(), code: None, possibly_written: false, denial: None, unreadable: None }
     }
 
     pub(crate) fn broker(code: ErrorCode, what: &str, detail: Option<&str>) -> Self {
@@ -103,6 +115,17 @@ impl Error {
     pub(crate) fn with_denial(mut self, denial: Denial) -> Self {
         self.denial = Some(Arc::new(denial));
         self
+    }
+
+    pub(crate) fn with_unreadable_batch(mut self, batch: UnreadableBatch) -> Self {
+        self.unreadable = Some(Arc::new(batch));
+        self
+    }
+
+    /// Returns the batch at which a consumer has stopped, if that is the error.
+    #[doc(hidden)]
+    pub fn unreadable_batch(&self) -> Option<&UnreadableBatch> {
+        self.unreadable.as_deref()
     }
 
     /// If the broker denied something, says that this operation was wanted, as in "orders may not write to topic payments".

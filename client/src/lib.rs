@@ -62,6 +62,8 @@ pub use bootstrap::bootstrap_addresses;
 pub use cluster::Reached;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
 pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
+#[doc(hidden)]
+pub use error::UnreadableBatch;
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
 pub use handler::WorkError;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use highwater_tests::command::{CommandOutput, ERROR, NOT_FOUND, OK, USAGE, finish, spawn_with};
+use highwater_tests::command::{CommandOutput, ERROR, NOT_FOUND, OK, UNHEALTHY, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
 
 /// Returns the result, and the names of the temporary files that remain.
@@ -113,4 +113,23 @@ fn the_doubts_of_a_table_are_repeated() {
     for doubt in ["removed tombstones", "a catalog's commits", "1 record did not fit"] {
         assert!(done.stderr.contains(doubt), "{}", done.stderr);
     }
+}
+
+/// The sample failed at a batch before `--from`, and the error advised commands that only move consumers.
+#[test]
+fn an_unreadable_batch_fails_only_the_queries_that_need_it() {
+    let broker = TestNode::start(&[]);
+    broker.create_topic("t", 1, &[]);
+    for value in ["{\"n\":1}", "{\"n\":2}", "{\"n\":3}"] {
+        broker.ok(&["produce", "t"], value);
+    }
+    broker.spoil_stored_batch("t", 1);
+
+    let (done, _) = sql(&broker, &["t", "--print", "--from", "2"]);
+    assert!(done.code == OK && !done.stderr.contains("cannot read"), "{}", done.stderr);
+
+    let (done, _) = sql(&broker, &["t", "--print"]);
+    assert!(done.code == UNHEALTHY && done.stderr.contains("add --skip-unreadable"), "{}", done.stderr);
+    let (done, _) = sql(&broker, &["t", "--print", "--skip-unreadable"]);
+    assert_eq!((done.code, done.stderr.matches("offsets 1 to 1 of t-0").count()), (OK, 1), "{}", done.stderr);
 }

@@ -14,6 +14,8 @@ pub enum Gap {
     Deleted { topic: String, ranges: Vec<LostRange> },
     /// The table has these offsets, and the topic has lost them.
     Truncated { topic: String, ranges: Vec<LostRange> },
+    /// The topic has a batch at these offsets whose records cannot be decoded.
+    Unreadable { topic: String, range: LostRange, reason: String },
     /// It is another topic, of the same name.
     Replaced { topic: String, evidence: String },
 }
@@ -26,6 +28,9 @@ impl fmt::Display for Gap {
             }
             Self::Truncated { topic, ranges } => {
                 write!(out, "the log was truncated, and has lost archived records: {}", listed(topic, ranges))
+            }
+            Self::Unreadable { topic, range, reason } => {
+                write!(out, "cannot read the batch at {}: {reason}", listed(topic, &[*range]))
             }
             Self::Replaced { topic, evidence } => write!(out, "{topic} is not the topic that was archived: {evidence}"),
         }

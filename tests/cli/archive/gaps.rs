@@ -22,6 +22,26 @@ fn deleted_records_stop_the_archiver_until_their_loss_is_accepted() {
     assert_eq!(fixture.values(), json!([[1, "a"], [4, "d"]]));
 }
 
+/// The archiver stopped there for good, and advised commands that only move consumers.
+#[test]
+fn an_unreadable_batch_stops_the_archiver_until_its_loss_is_accepted() {
+    let fixture = ArchivedTopic::new();
+    for value in ["a", "bad", "c", "bad again"] {
+        fixture.ok("produce t", value);
+    }
+    fixture.broker.spoil_stored_batch("t", 1);
+    fixture.broker.spoil_stored_batch("t", 3);
+
+    fixture.archive("", UNHEALTHY, "cannot read the batch at offsets 1 to 1 of t-0");
+    assert_eq!(fixture.values(), json!([[0, "a"]]));
+    fixture.archive("", UNHEALTHY, "add --accept-loss");
+    fixture.archive("--accept-loss", OK, "offsets 3 to 3 of t-0");
+
+    fixture.ok("produce t", "e");
+    fixture.archive("", OK, "committed 1 record");
+    assert_eq!(fixture.values(), json!([[0, "a"], [2, "c"], [4, "e"]]));
+}
+
 #[tokio::test]
 async fn markers_and_aborted_records_are_passed_so_that_their_deletion_is_no_loss() {
     let fixture = ArchivedTopic::new();

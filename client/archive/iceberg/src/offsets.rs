@@ -41,7 +41,7 @@ pub struct Position {
     pub epoch: i32,
 }
 
-/// Records that were deleted before they were archived: `from..to`.
+/// Records that were unreadable, or deleted before they were archived: `from..to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LostRange {
     pub partition: i32,

@@ -16,6 +16,7 @@ pub struct Decisions {
     /// Continues after deleted records, and at a truncation.
     pub accepts_loss: bool,
     pub if_replaced: Option<IfReplaced>,
+    pub if_unreadable: IfUnreadable,
 }
 
 impl Decisions {
@@ -30,6 +31,23 @@ impl Decisions {
 pub enum IfReplaced {
     SameOffsets,
     LogStart,
+}
+
+/// What to do at a stored batch whose records cannot be decoded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum IfUnreadable {
+    #[default]
+    Fail,
+    /// Skips it with a warning.
+    Skip,
+    /// For a sample, and for records that are read a second time.
+    SkipSilently,
+}
+
+/// Adds ranges to the lost ones of a table, and drops the oldest if there are too many.
+pub(super) fn note_lost(offsets: &mut Offsets, ranges: &[LostRange]) {
+    offsets.lost.extend(ranges);
+    offsets.lost.drain(..offsets.lost.len().saturating_sub(LOST_RANGES));
 }
 
 /// What the cluster says about a topic.
@@ -117,8 +135,7 @@ impl Log {
             gaps.push(decisions.accept_loss(Gap::Truncated { topic: topic(), ranges: truncated })?);
         }
 
-        offsets.lost.extend(&deleted);
-        offsets.lost.drain(..offsets.lost.len().saturating_sub(LOST_RANGES));
+        note_lost(&mut offsets, &deleted);
         if !deleted.is_empty() {
             gaps.push(decisions.accept_loss(Gap::Deleted { topic: topic(), ranges: deleted })?);
         }
@@ -204,7 +221,7 @@ mod tests {
 
     use super::*;
 
-    const ACCEPTING: Decisions = Decisions { accepts_loss: true, if_replaced: None };
+    const ACCEPTING: Decisions = Decisions { accepts_loss: true, if_replaced: None, if_unreadable: IfUnreadable::Skip };
 
     /// Two partitions. The first has the offsets 10 to 99, the second 0 to 4.
     fn log(id: u128, epoch_end: i64) -> Log {
@@ -256,7 +273,8 @@ mod tests {
     fn another_record_at_an_archived_offset_needs_a_decision_unless_a_truncation_explains_it() {
         let differing = vec![Witness { partition: 0, offset: 49, checksum: 1 }];
         let log = |epoch_end| Log { differing: differing.clone(), ..log(1, epoch_end) };
-        let same_offsets = |accepts_loss| Decisions { accepts_loss, if_replaced: Some(IfReplaced::SameOffsets) };
+        let same_offsets =
+            |accepts_loss| Decisions { accepts_loss, if_replaced: Some(IfReplaced::SameOffsets), ..ACCEPTING };
         check(log(100), &archived(1, 50, 3), ACCEPTING, "another record than the table at offset 49");
         check(log(100), &archived(1, 50, 3), same_offsets(false), "another record than the table at offset 49");
         check(log(100), &archived(1, 50, 3), same_offsets(true), "[(50, -1), (0, -1)]");
@@ -265,7 +283,7 @@ mod tests {
 
     #[test]
     fn another_topic_needs_a_decision_of_its_own() {
-        let deciding = |choice| Decisions { accepts_loss: false, if_replaced: Some(choice) };
+        let deciding = |choice| Decisions { if_replaced: Some(choice), ..Decisions::default() };
         check(log(2, 50), &archived(1, 50, 3), ACCEPTING, "t is not the topic that was archived");
         check(log(1, -1), &archived(1, 50, 3), ACCEPTING, "has not reached the leader epoch 3");
         check(log(2, -1), &archived(1, 50, 3), deciding(IfReplaced::SameOffsets), "[(50, -1), (0, -1)]");

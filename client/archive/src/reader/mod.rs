@@ -11,13 +11,13 @@ mod witness;
 use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
-use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Partition, Topic};
-use highwater_iceberg::{Offsets, Position};
+use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Partition, Topic, UnreadableBatch};
+use highwater_iceberg::{LostRange, Offsets, Position};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use gap::Log;
-pub use gap::{Decisions, IfReplaced};
+pub use gap::{Decisions, IfReplaced, IfUnreadable};
+use gap::{Log, note_lost};
 pub use sample::{Preview, Sample};
 pub use source::{Ends, Source};
 
@@ -97,6 +97,13 @@ impl Reader {
         };
         self.close();
 
+        if let Error::Client(cause) = &error
+            && let Some(batch) = cause.unreadable_batch()
+        {
+            self.pass_unreadable(batch)?;
+            return Ok(Step::Idle);
+        }
+
         // The next look at the log explains an offset that is out of range.
         let is_out_of_range =
             matches!(&error, Error::Client(cause) if cause.code() == Some(ErrorCode::OffsetOutOfRange));
@@ -168,7 +175,7 @@ impl Reader {
     fn start(&mut self, log: &Log, from: Option<&Offsets>) -> Result<()> {
         let (offsets, gaps) = log.continuation(from, self.decisions)?;
         for gap in gaps {
-            self.source.retry.say(&format!("{gap}; continuing, as the flags allow"));
+            self.warn_about(&gap);
         }
         self.offsets = offsets;
 
@@ -190,6 +197,36 @@ impl Reader {
         let topic = (log.topic.name.as_str(), log.topic.id);
         self.consumer = Some(Consumer::exactly_from(&self.source.client, topic, &positions, fetch()));
         Ok(())
+    }
+
+    /// Moves the offsets past a batch that cannot be read, or fails with that gap. The consumer must be closed. It has
+    /// returned all earlier records of the partition.
+    fn pass_unreadable(&mut self, batch: &UnreadableBatch) -> Result<()> {
+        let partition = batch.partition;
+        let range = LostRange { partition, from: batch.offsets.start, to: batch.offsets.end };
+
+        // The consumer reads ahead, also beyond the end.
+        if let Some(Ends(ends)) = &mut self.unfinished
+            && ends.get(&partition).is_none_or(|end| *end <= range.from)
+        {
+            ends.remove(&partition);
+            return Ok(());
+        }
+
+        let gap = Gap::Unreadable { topic: self.source.topic.clone(), range, reason: batch.reason.clone() };
+        match self.decisions.if_unreadable {
+            IfUnreadable::Fail => return Err(Error::Gap(gap)),
+            IfUnreadable::Skip => self.warn_about(&gap),
+            IfUnreadable::SkipSilently => {}
+        }
+
+        self.offsets.next.insert(partition, Position { offset: range.to, epoch: NO_EPOCH });
+        note_lost(&mut self.offsets, &[range]);
+        Ok(())
+    }
+
+    fn warn_about(&self, gap: &Gap) {
+        self.source.retry.say(&format!("{gap}; continuing, as the flags allow"));
     }
 
     fn close(&mut self) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use highwater_client::{ConsumerBatch, Isolation, StartFrom};
 use highwater_iceberg::{Offsets, Position, Schema};
 
-use super::{Decisions, Ends, NO_EPOCH, Reader, Source, Step, id_of};
+use super::{Decisions, Ends, IfUnreadable, NO_EPOCH, Reader, Source, Step, id_of};
 use crate::error::{Error, Result};
 use crate::files::{Writer, last_texts};
 use crate::limits::{PROPOSAL_BYTES, SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
@@ -13,6 +13,9 @@ use crate::rows::{Format, Proposal, kafka};
 
 /// With fewer values, as after many deletions, a sample reaches further back.
 const ENOUGH_VALUES: usize = SAMPLE_RECORDS / 2;
+/// A sample leaves out unreadable batches: the command may never have to read them.
+const SAMPLING: Decisions =
+    Decisions { accepts_loss: false, if_replaced: None, if_unreadable: IfUnreadable::SkipSilently };
 
 #[derive(Default)]
 pub struct Sample {
@@ -80,7 +83,7 @@ impl Source {
             let is_all = from.next.iter().all(|(partition, position)| position.offset == starts[partition]);
 
             let mut sample = Sample::default();
-            sample.read(Reader::open(self, Some(from), Some(Ends(ends.clone())), Decisions::default()).await?).await?;
+            sample.read(Reader::open(self, Some(from), Some(Ends(ends.clone())), SAMPLING).await?).await?;
             if is_all || sample.values >= ENOUGH_VALUES || sample.bytes >= SAMPLE_BYTES {
                 return Ok(sample);
             }
@@ -91,7 +94,7 @@ impl Source {
     /// Looks at all values, or in a large topic at the oldest and the newest.
     pub async fn proposal(&self) -> Result<Proposal> {
         let (_, ends) = self.describe().await?;
-        let decisions = Decisions { accepts_loss: true, if_replaced: None };
+        let decisions = Decisions { accepts_loss: true, ..SAMPLING };
         let mut reader = Reader::open(self, None, Some(ends), decisions).await?;
 
         let mut proposal = Proposal::default();

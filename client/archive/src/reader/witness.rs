@@ -42,7 +42,11 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
             }
             // Retention has just deleted one.
             Some(Err(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
-            Some(Err(error)) => return Err(error.into()),
+            Some(Err(error)) => {
+                // The consumer reads ahead. The reader deals with an unreadable batch when it gets there.
+                let Some(batch) = error.unreadable_batch() else { return Err(error.into()) };
+                unseen.remove(&batch.partition);
+            }
             None if heard.elapsed() >= STALL => {
                 source
                     .retry

@@ -10,7 +10,7 @@ use crate::rows::{DeclaredColumn, Format, kafka};
 pub async fn doubts(table: &Table) -> Result<Vec<String>> {
     let mut doubts = Vec::new();
     if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {
-        doubts.push("the table lacks records that were deleted before they were archived".to_owned());
+        doubts.push("the table lacks records that were unreadable, or deleted before they were archived".to_owned());
     }
     if table.offsets().is_some_and(|offsets| offsets.repeats) {
         doubts.push("the table also has the rows of a log that was truncated or replaced".to_owned());

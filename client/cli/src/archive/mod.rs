@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use highwater_archive::RetryPolicy;
 use highwater_archive::archiver::{self, Options};
-use highwater_archive::reader::{Decisions, IfReplaced, Source};
+use highwater_archive::reader::{Decisions, IfReplaced, IfUnreadable, Source};
 use highwater_archive::rows::Format;
 use highwater_client::Client;
 use highwater_client::registry::Codec;
@@ -73,7 +73,7 @@ pub struct ArchiveArguments {
     /// Fail if the cluster, the registry or the table is unavailable for this long [default: never; with --exit, 5m].
     #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     max_wait: Option<Duration>,
-    /// Continue if records were deleted before they were archived, if the log was truncated, or if they do not fit the format.
+    /// Continue if records were deleted before they were archived, are unreadable or do not fit the format, or if the log was truncated.
     #[arg(long)]
     accept_loss: bool,
     /// Continue there if the topic is another one than the archived one, as after it was deleted and created again.
@@ -108,11 +108,12 @@ impl ArchiveArguments {
             Continuation::SameOffsets => IfReplaced::SameOffsets,
             Continuation::LogStart => IfReplaced::LogStart,
         });
+        let if_unreadable = if self.accept_loss { IfUnreadable::Skip } else { IfUnreadable::Fail };
         Options {
             every: self.every,
             commit_bytes: self.commit_size as u64,
             exits: self.exit,
-            decisions: Decisions { accepts_loss: self.accept_loss, if_replaced },
+            decisions: Decisions { accepts_loss: self.accept_loss, if_replaced, if_unreadable },
             maintains: !self.no_maintenance,
             group_prefix: self.group_prefix.clone(),
         }

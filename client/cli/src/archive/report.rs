@@ -83,6 +83,7 @@ pub(super) fn with_advice(error: Error, decisions: Decisions) -> Failure {
             "To continue without them, add --accept-loss; the table notes their offsets. Keep records in the topic for longer \
              than the archiver may be stopped"
         }
+        Gap::Unreadable { .. } => "To continue without its records, add --accept-loss; the table notes their offsets",
         Gap::Truncated { .. } | Gap::Replaced { .. } if decisions.if_replaced == Some(IfReplaced::SameOffsets) => {
             "So this is no whole copy of the archived topic. If it is a new topic, use --if-replaced log-start. Add \
              --accept-loss only to leave out all its records below the table's offsets"

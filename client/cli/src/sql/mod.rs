@@ -65,6 +65,9 @@ pub struct SqlArguments {
     #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = position)]
     #[arg(conflicts_with_all = ["archive", "catalog"])]
     from: Option<Position>,
+    /// Leave out stored batches whose records cannot be decoded, with a warning for each.
+    #[arg(long)]
+    skip_unreadable: bool,
     #[command(flatten)]
     format: FormatFlags,
     /// Print results in this form.

@@ -3,7 +3,7 @@
 use highwater_archive::archiver::{check_registry, stored_format, tombstone_retention, warn_about_tombstones};
 use highwater_archive::files::Writer;
 use highwater_archive::limits::COLUMNS;
-use highwater_archive::reader::{Decisions, Reader, Source};
+use highwater_archive::reader::{Decisions, Gap, IfUnreadable, Reader, Source};
 use highwater_archive::rows::Format;
 use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
 use highwater_archive::{Error, RetryPolicy};
@@ -179,7 +179,14 @@ async fn read_topic(
     };
 
     // Without a table, nothing is missing when retention overtakes the reader.
-    let decisions = Decisions { accepts_loss: table.is_none_or(|table| table.offsets().is_none()), if_replaced: None };
+    let accepts_loss = table.is_none_or(|table| table.offsets().is_none());
+    let (if_unreadable, if_unreadable_again) = if arguments.skip_unreadable {
+        (IfUnreadable::Skip, IfUnreadable::SkipSilently)
+    } else {
+        (IfUnreadable::Fail, IfUnreadable::Fail)
+    };
+    let decisions = Decisions { accepts_loss, if_replaced: None, if_unreadable };
+
     let (progress, line) = Progress::start("records", None);
     let read = async {
         // The ends are asked for after the table was loaded, so they are not below its offsets.
@@ -190,6 +197,7 @@ async fn read_topic(
         let reader = Reader::open(&source, from.clone(), Some(ends.clone()), decisions).await?;
         folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await?;
         if folder.retype(&mut writer, &format, table)? {
+            let decisions = Decisions { if_unreadable: if_unreadable_again, ..decisions };
             let reader = Reader::open(&source, from, Some(ends), decisions).await?;
             folder.add_records(&source, reader, &mut writer, arguments.max_size, &|_| {}).await?;
         }
@@ -271,6 +279,9 @@ async fn offsets_at(source: &Source, partitions: usize, from: Position) -> Resul
 
 fn explained(error: FolderError, arguments: &SqlArguments) -> Failure {
     match error {
+        FolderError::Read(Error::Gap(gap @ Gap::Unreadable { .. })) => {
+            Failure::Unhealthy(format!("{gap}. To query the other records, add --skip-unreadable"))
+        }
         FolderError::Read(Error::Gap(gap)) => Failure::Unhealthy(format!(
             "{gap}. If this is the topic's table, `highwater archive` says how to continue it; --archive-only reads the table alone"
         )),

@@ -8,7 +8,7 @@ use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verif
 use super::PartitionFetch;
 use crate::buffers::Buffers;
 use crate::consumer::aborted::AbortedTransactions;
-use crate::error::{Error, Kind, Result};
+use crate::error::{Error, Kind, Result, UnreadableBatch};
 use crate::fetched::batch::ConsumerBatch;
 
 /// A partition's part of a fetch response, from the position in `requested` on.
@@ -84,7 +84,14 @@ fn unreadable_batch(requested: &PartitionFetch, header: &BatchHeader, error: &Re
          with `highwater consume {topic} --partitions {partition} --offset {next}`. For a group, stop its members and \
          run `highwater group reset GROUP --topic {topic} --partitions {partition} --to {next}`"
     );
-    Error::new(Kind::Corrupt, message)
+    let failure = Error::new(Kind::Corrupt, message);
+
+    // A batch that this process lacks the memory for may be valid.
+    let offsets = first.max(requested.position)..next;
+    if offsets.is_empty() || matches!(error, RecordsError::NoMemory(_)) {
+        return failure;
+    }
+    failure.with_unreadable_batch(UnreadableBatch { partition: *partition, offsets, reason: error.to_string() })
 }
 
 #[cfg(test)]
