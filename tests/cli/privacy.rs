@@ -111,3 +111,26 @@ fn acls_without_logins_hide_names_too() {
     let page = metrics(&node.caller());
     assert!(page.contains("\nkafka_topic_partitions ") && !page.contains("takeover"), "{page}");
 }
+
+/// In a folder that the user had created, every account of the host could read the archived records.
+#[test]
+fn an_archive_is_closed_to_others_and_the_users_folder_keeps_its_mode() {
+    let node = TestNode::start(&[]);
+    node.ok(&["produce", "salaries", "--create"], "a\n");
+    let lake = tempfile::tempdir().expect("a directory");
+    set_mode(lake.path(), 0o755);
+
+    node.ok(&["archive", "salaries", "--to", lake.path().to_str().expect("text"), "-e"], "");
+
+    assert_eq!(mode(lake.path()), 0o755);
+    let mut folders = vec![lake.path().to_owned()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).expect("lists") {
+            let path = entry.expect("an entry").path();
+            assert_eq!(mode(&path) & 0o007, 0, "{}", path.display());
+            if path.is_dir() {
+                folders.push(path);
+            }
+        }
+    }
+}

@@ -1,8 +1,8 @@
 //! Files by their paths, in a folder that other programs read and write too.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -11,18 +11,14 @@ use uuid::Uuid;
 use super::{create_folder, read_range, unless_missing};
 use crate::limits::BUCKET_OBJECT_BYTES;
 
-/// The mode of a new root, before the umask applies: only the owner and the group reach its files.
-const ROOT_MODE: u32 = 0o770;
+/// The mode of a new file, before the umask applies: only the owner and the group have access.
+const FILE_MODE: u32 = 0o660;
 
 /// Creates a root folder, and returns its absolute path. One that exists keeps its permissions.
 pub fn create_root(path: &Path) -> io::Result<PathBuf> {
     let path = std::path::absolute(path)?;
     let existing = path.ancestors().find(|folder| folder.exists()).unwrap_or(&path);
-    if let Some(parent) = path.parent().filter(|_| existing != path) {
-        create_folders(existing, parent)?;
-        DirBuilder::new().recursive(true).mode(ROOT_MODE).create(&path)?;
-        File::open(parent)?.sync_all()?;
-    }
+    create_folders(existing, &path)?;
     path.canonicalize()
 }
 
@@ -74,7 +70,7 @@ fn write_and_publish(
     create_folders(root, folder)?;
 
     let hidden = folder.join(format!(".{}.tmp", Uuid::new_v4()));
-    let mut file = File::create_new(&hidden)?;
+    let mut file = File::options().write(true).create_new(true).mode(FILE_MODE).open(&hidden)?;
     let published = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| publish(&hidden, path));
     let _ = fs::remove_file(&hidden);
     published?;

@@ -16,14 +16,18 @@
 pub mod files;
 pub mod objects;
 
-use std::fs::{self, File};
+use std::fs::{DirBuilder, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::ops::Range;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use bytes::Bytes;
 
 use crate::limits::BUCKET_OBJECT_BYTES;
+
+/// The mode of a new folder, before the umask applies: only the owner and the group have access.
+const FOLDER_MODE: u32 = 0o770;
 
 /// Returns fewer bytes than the range has if the file ends before it does. `too_large` gets the length of a read that
 /// exceeds [`BUCKET_OBJECT_BYTES`].
@@ -43,7 +47,7 @@ fn read_range(path: &Path, range: Option<Range<u64>>, too_large: fn(u64) -> io::
 
 /// Creates a folder unless it exists. Its parent has to exist.
 fn create_folder(path: &Path) -> io::Result<()> {
-    match fs::create_dir(path) {
+    match DirBuilder::new().mode(FOLDER_MODE).create(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
         created => created,
     }
