@@ -2,9 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use highwater_tests::command::{CommandOutput, ERROR, NOT_FOUND, OK, UNHEALTHY, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
+use highwater_tests::programs::binary;
 
 /// Returns the result, and the names of the temporary files that remain.
 fn sql(broker: &TestNode, arguments: &[&str]) -> (CommandOutput, Vec<String>) {
@@ -132,4 +134,30 @@ fn an_unreadable_batch_fails_only_the_queries_that_need_it() {
     assert!(done.code == UNHEALTHY && done.stderr.contains("add --skip-unreadable"), "{}", done.stderr);
     let (done, _) = sql(&broker, &["t", "--print", "--skip-unreadable"]);
     assert_eq!((done.code, done.stderr.matches("offsets 1 to 1 of t-0").count()), (OK, 1), "{}", done.stderr);
+}
+
+/// After `>file 2>&1`, later output overwrote DuckDB's error.
+#[test]
+fn results_and_errors_share_a_file() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "orders", "--create"], "a record\n");
+    let folder = tempfile::tempdir().expect("a folder");
+    let duckdb = folder.path().join("duckdb");
+    let script = "#!/bin/sh
+        if [ $1 = -batch ]; then echo highwater: v1.5.0 true; exit; fi
+        echo first
+        until grep -q first log; do :; done
+        echo error >&2
+        echo second";
+    fs::write(&duckdb, script).expect("writes");
+    fs::set_permissions(&duckdb, fs::Permissions::from_mode(0o755)).expect("is ours");
+
+    let path = folder.path().join("log");
+    let log = fs::File::create(&path).expect("creates");
+    let mut command = Command::new(binary());
+    command.args(["sql", "orders", "-b", &broker.bootstrap(), "-c", "from orders", "--duckdb"]).arg(&duckdb);
+    command.current_dir(folder.path()).stdout(log.try_clone().expect("duplicates")).stderr(log);
+    assert!(command.status().expect("runs").success());
+
+    assert_eq!(fs::read_to_string(path).expect("reads"), "first\nerror\nsecond\n");
 }

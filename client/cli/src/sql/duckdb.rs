@@ -1,6 +1,6 @@
 //! Finds DuckDB, checks it, and runs it.
 
-use std::io::{ErrorKind, Write};
+use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
@@ -115,10 +115,23 @@ pub(super) async fn run(mut command: Command) -> Result<(), Failure> {
     }
 }
 
-fn pass_on(mut printed: ChildStdout) -> std::io::Result<()> {
+/// Copies DuckDB's output to standard output.
+///
+/// `std::io::copy` would call `splice`, which takes the position in a file before it waits for data. After `>file 2>&1`,
+/// it would overwrite the errors that DuckDB has written in the meantime.
+fn pass_on(printed: ChildStdout) -> std::io::Result<()> {
+    let mut printed = BufReader::new(printed);
     let mut out = std::io::stdout().lock();
-    std::io::copy(&mut printed, &mut out)?;
-    out.flush()
+    loop {
+        let bytes = printed.fill_buf()?;
+        if bytes.is_empty() {
+            return out.flush();
+        }
+        out.write_all(bytes)?;
+
+        let length = bytes.len();
+        printed.consume(length);
+    }
 }
 
 fn command(program: &Path) -> Command {
