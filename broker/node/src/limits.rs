@@ -308,6 +308,8 @@ const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat mus
 pub const QUEUE_SAVE_BYTES: usize = 128 << 10;
 /// Combinations of group, topic and reason for which a node counts dropped records.
 pub const DROPPED_COUNTS: usize = 10_000;
+/// How long a node reports that retention has deleted unfinished records of a queue.
+pub const QUEUE_LOSS_REPORT_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// How often the jobs of the bucket look which partitions have work.
 pub const BUCKET_SCAN_MS: u64 = 900;

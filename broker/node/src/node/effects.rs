@@ -89,7 +89,7 @@ impl Node {
             }
             PendingEffect::Effect(_, Effect::LogFullQueue(id)) => self.log_full_queue(&id),
             PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
-                self.count_dropped(&id, reason, records)
+                self.count_dropped(&id, reason, records, clock.now)
             }
             PendingEffect::QueueStored(id, fence, answer) => self.queue_stored(id, fence, answer, clock, outbox),
             // If these replicas no longer lead, their successors ask again.

@@ -10,14 +10,14 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::{
     Action, DropReason, Fence, LogState, Origin, QueueId, QueueRequest, StoreAnswer, StoreRequest, StoreResult,
 };
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 use parking_lot::Mutex;
 use prost::Message;
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
-use crate::limits::{DROPPED_COUNTS, QUEUE_SAVE_BYTES};
+use crate::limits::{DROPPED_COUNTS, QUEUE_LOSS_REPORT_MS, QUEUE_SAVE_BYTES};
 use crate::node::Node;
 use crate::node::effects::{PendingResponse, coordinator_partition};
 use crate::peer::effects::PendingEffect;
@@ -39,6 +39,15 @@ pub(crate) struct NodeQueues {
     cluster: Mutex<Arc<Cluster>>,
     dead_letters: Mutex<DueDeadLetters>,
     dropped: Mutex<DroppedCounts>,
+    /// By group and topic id.
+    losses: Mutex<BTreeMap<(String, Uuid), RetentionLoss>>,
+}
+
+/// Unfinished records that retention or DeleteRecords has deleted lately.
+#[derive(Default)]
+struct RetentionLoss {
+    records: u64,
+    reported_until: Monotonic,
 }
 
 /// The queues whose dead letters are due, and the task that waits for some.
@@ -93,6 +102,25 @@ impl Node {
         dropped.clone()
     }
 
+    /// Returns how many unfinished records retention or DeleteRecords has deleted lately, by group and topic id.
+    pub fn retention_losses(&self, now: Monotonic) -> BTreeMap<(String, Uuid), u64> {
+        let mut losses = self.queues.losses.lock();
+        losses.retain(|_, loss| now < loss.reported_until);
+        losses.iter().map(|(key, loss)| (key.clone(), loss.records)).collect()
+    }
+
+    fn note_retention_loss(&self, id: &QueueId, records: u64, now: Monotonic) {
+        let mut losses = self.queues.losses.lock();
+        if losses.len() > DROPPED_COUNTS {
+            losses.pop_first();
+        }
+
+        let loss = losses.entry((id.group.clone(), id.topic_id)).or_default();
+        let earlier = if now < loss.reported_until { loss.records } else { 0 };
+        loss.records = earlier.saturating_add(records);
+        loss.reported_until = now.after_ms(QUEUE_LOSS_REPORT_MS);
+    }
+
     pub(super) fn note_dead_letters(&self, id: Arc<QueueId>, origin: Origin, outbox: &mut dyn Outbox) {
         let DueDeadLetters { due, waiter } = &mut *self.queues.dead_letters.lock();
         due.insert(id, origin);
@@ -113,7 +141,11 @@ impl Node {
     }
 
     /// Counts dropped records, and logs the first, the tenth, the hundredth and so on.
-    pub(super) fn count_dropped(&self, id: &QueueId, reason: DropReason, records: u64) {
+    pub(super) fn count_dropped(&self, id: &QueueId, reason: DropReason, records: u64, now: Monotonic) {
+        if reason == DropReason::Retention {
+            self.note_retention_loss(id, records, now);
+        }
+
         let mut dropped = self.queues.dropped.lock();
         if dropped.len() > DROPPED_COUNTS {
             dropped.pop_first();

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_common::wording;
 use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::user_group::TOKEN_GROUP;
 use highwater_services::base::inodes::Inodes;
@@ -66,6 +67,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
     warnings.extend(Inodes::warning(&config.dir));
     warnings.extend(config.journal_dir.as_deref().and_then(Inodes::warning));
     warnings.extend(unwritten_dead_letters(shell));
+    warnings.extend(retention_losses(shell));
     warnings.extend(kept_tombstones(shell));
     warnings.extend(waiting_producers(shell));
     warnings.extend(capacity_warnings::current(shell));
@@ -169,6 +171,24 @@ fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
     let warning =
         |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
     by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
+}
+
+/// Returns a warning for each of the first queues whose unfinished records were deleted lately.
+fn retention_losses(shell: &Shell) -> Vec<String> {
+    let image = shell.image();
+    let mut warnings = Vec::new();
+    for ((group, topic_id), records) in shell.node.retention_losses(shell.clock().now) {
+        let Some(topic) = image.topic_by_id(topic_id) else { continue };
+        warnings.push(format!(
+            "reports that retention or a trim deleted up to {} of topic {} that group {} had not finished: raise the \
+             retention, or add workers. This warning ends a day after the last loss",
+            wording::count(records, "record"),
+            topic.name,
+            escaped(&group)
+        ));
+    }
+    warnings.truncate(WARNED_GROUPS);
+    warnings
 }
 
 /// Returns a warning for each of the first partitions with a batch that compaction cannot read.
