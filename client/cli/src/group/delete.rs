@@ -26,7 +26,9 @@ pub struct DeleteArguments {
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     let list = arguments.groups.all().join(", ");
     let noun = if arguments.groups.all().len() == 1 { "group" } else { "groups" };
-    confirm::destruction(&format!("delete the {noun} {list} with all committed offsets"), arguments.yes)?;
+    let what = format!("delete the {noun} {list} with all committed offsets and kept dead letters");
+    confirm::destruction(&what, arguments.yes)?;
+
     let client = arguments.connect.client().await?;
     for group in &arguments.groups.all() {
         client.admin().delete_group(group).await?;

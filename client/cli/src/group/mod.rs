@@ -35,7 +35,7 @@ pub enum Group {
     Config(config::ConfigArguments),
     /// Change the settings of a group, or turn on its dead letters. The group need not exist yet.
     Alter(alter::AlterArguments),
-    /// Delete groups and their offsets.
+    /// Delete groups, their offsets, and the dead letters that they keep.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
 }
