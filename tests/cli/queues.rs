@@ -80,6 +80,7 @@ fn workers_take_what_they_print_and_their_group_is_shown_reset_and_deleted() {
 fn the_records_after_a_recovery_are_lag_at_once() {
     let mut broker = broker_with("a\nb\nc\n");
     assert_eq!(work(&broker, "workers", &["-e"]), "abc");
+    fail_over_http(&broker, "failing", 3, "reject");
     let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
     let topic_id = calls::metadata(&mut wire, Some(&["jobs"])).expect("answers")[0].topic_id;
     broker.stop();
@@ -91,6 +92,9 @@ fn the_records_after_a_recovery_are_lag_at_once() {
     broker.ok(&["produce", "jobs"], "d\ne\n");
     assert_eq!(broker.ok(&["group", "lag", "workers", "--json"], "").objects()[0]["lag"], json!(2));
     assert_eq!(work(&broker, "workers", &["-e"]), "de");
+
+    // The new records have the offsets of the failed ones.
+    assert_eq!(broker.ok(&["dead-letter", "list", "failing", "--json"], "").text(), "");
 }
 
 #[test]
@@ -227,6 +231,33 @@ fn failed_records_are_listed_reported_and_resent_without_any_set_up() {
     broker.ok(&["dead-letter", "resend", "workers"], "");
     assert_eq!(work(&broker, "workers", &["-e"]), "d");
     assert_eq!((names(&broker).len(), health(&broker).contains("dead letter")), (0, false));
+}
+
+/// `list` and `resend` failed, and `discard` failed after it had discarded the letters.
+#[test]
+fn kept_letters_outlast_a_deleted_dead_letter_topic() {
+    let broker = broker_with("a\nb\n");
+    reject(&broker, 2, 2);
+    broker.ok(&["group", "alter", "workers", "--dead-letter", "dlq.jobs"], "");
+    broker.ok(&["topic", "delete", "dlq.jobs", "--yes"], "");
+    assert_eq!(names(&broker), ["jobs:0:0", "jobs:0:1"]);
+    broker.fails(NOT_FOUND, &["dead-letter", "list", "workers", "--topic", "dlq.jobs"]);
+
+    broker.ok(&["dead-letter", "resend", "workers", "jobs:0:0"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "a");
+    let discarded = broker.ok(&["dead-letter", "discard", "workers", "--yes", "--json"], "").objects();
+    assert_eq!((&discarded[0]["discarded"], names(&broker).len()), (&json!(1), 0));
+}
+
+/// Only a metric counted them.
+#[test]
+fn health_reports_jobs_that_were_deleted_before_they_were_finished() {
+    let broker = broker_with("a\nb\nc\nd\n");
+    assert_eq!(work(&broker, "workers", &["-n", "1"]), "a");
+    broker.ok(&["topic", "trim", "jobs", "--offset", "3", "--yes"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "d");
+    let warning = "up to 2 records of topic jobs that group workers had not finished";
+    assert!(health(&broker).contains(warning), "{}", health(&broker));
 }
 
 /// The records of a crashed worker backed off and were no lag, so `--exit` ended without them.

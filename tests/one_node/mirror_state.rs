@@ -216,6 +216,33 @@ async fn a_share_group_starts_at_its_first_delayed_record() {
     assert!(groups.iter().all(|group| group.group != "hook"), "a subscription here needs that name");
 }
 
+/// Health advised to resend or discard them, and that stopped the copying of the group's position.
+#[tokio::test]
+async fn copied_dead_letters_belong_to_the_source_until_a_worker_moves() {
+    let source = AdministeredNode::start(&[]).await;
+    let target = AdministeredNode::start(&[]).await;
+    let reject = |node: &AdministeredNode| {
+        let wanted = r#"{"topics":["jobs"],"max":1,"wait_ms":20000}"#;
+        let received = node.http.post("/v1/queues/failing/receive", wanted).json(200);
+        let rejection = json!({ "reject": [received["records"][0]["receipt"]] });
+        node.http.post("/v1/queues/failing/settle", &rejection.to_string()).json(200);
+    };
+    source.write("jobs --create", 2);
+    reject(&source);
+
+    target.run(&format!("mirror create old --source {}", source.address()));
+    let has_failure = async || target.admin.failed_records("failing").await.is_ok_and(|failed| failed.len() == 1);
+    until_async("the failed record is copied", DEADLINE, has_failure).await;
+    assert!(!target.run("cluster health --wait 60s").contains("dead letter"));
+    for line in ["dead-letter resend failing", "dead-letter discard failing --yes"] {
+        assert_says(&run(&target.address(), line, "", 1), &["mirror old copies these dead letters"]);
+    }
+
+    reject(&target);
+    assert_says(&target.run("cluster health"), &["group failing has 2 dead letters"]);
+    target.run("dead-letter discard failing --yes");
+}
+
 #[tokio::test]
 async fn a_mirror_removes_only_the_acls_and_quotas_that_it_has_added() {
     let (source, target) = (AdministeredNode::start(&WITH_ACLS).await, AdministeredNode::start(&WITH_ACLS).await);

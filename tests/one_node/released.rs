@@ -699,6 +699,22 @@ fn the_renewals_and_the_mirror_with_tokens_of_level_16_are_read() {
     assert_eq!(found.code(), Some(1), "no file has a refresh token");
 }
 
+/// The list was empty, although the queue dropped its failed records.
+#[test]
+fn dead_letters_without_a_topic_need_a_finished_upgrade() {
+    let dir = unpacked("level-16");
+    let node = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
+    run(&node, &["group", "reset", "workers", "--share", "-t", "after-the-renewal", "--to", "start", "--yes"]);
+
+    let list = ["dead-letter", "list", "workers"];
+    let output = Command::new(binary()).args(list).args(["-b", &node.kafka().to_string()]).output().expect("it runs");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("run `highwater cluster upgrade finish`"), "{stderr}");
+
+    run(&node, &["cluster", "upgrade", "finish", "--yes"]);
+    run(&node, &list);
+}
+
 fn write_archive_of_level_16() {
     let dir = tempfile::tempdir().expect("a directory");
     let provider = SignOnProvider::start();

@@ -79,6 +79,7 @@ impl From<DeadLetterError> for Failure {
         match error {
             DeadLetterError::Client(error) => error.into(),
             DeadLetterError::NotFound(text) => Self::NotFound(text),
+            DeadLetterError::Rejected(text) => Self::error(text),
             DeadLetterError::TimedOut(text) => Self::TimedOut(text),
         }
     }

@@ -1,5 +1,7 @@
 //! Lets letters stop waiting without sending their records.
 
+use std::collections::BTreeMap;
+
 use super::kept::{KeptLetters, failed_count, name_of};
 use super::{DeadLetterError, DeadLetterRange, DeadLetters, Selection};
 
@@ -24,9 +26,22 @@ impl DeadLetters {
             )));
         }
 
+        let kept = KeptLetters::select(&self.failed, selection, self.topic.is_some())?;
+        let mut reader = self.read(selection).await?;
+        let includes_topic = reader.start().is_some();
+        self.check_not_mirrored(&kept, includes_topic).await?;
+
         let mut discarded = Discarded::default();
+        let mut ends = BTreeMap::new();
+        while *selection == Selection::Waiting
+            && let Some((letters, end)) = reader.step().await?
+        {
+            discarded.letters += letters.len() as i64;
+            ends.insert(end.partition, end);
+        }
+
         let mut ranges = Vec::new();
-        for range in KeptLetters::select(&self.failed, selection, self.topic.is_some())?.ranges {
+        for range in kept.ranges {
             if range.is_blocking {
                 discarded.blocking.push(name_of(&range));
             } else {
@@ -34,16 +49,13 @@ impl DeadLetters {
                 ranges.push((range.topic_id, range.partition, range.offsets));
             }
         }
+
+        // Nothing changes until all is read. The kept letters come last, because only they cannot be listed afterwards.
+        for end in ends.into_values() {
+            self.save_progress(end).await?;
+        }
         for result in self.client.queue(&self.group).discard(&ranges).await {
             result?;
-        }
-
-        if *selection == Selection::Waiting {
-            let mut reader = self.read(selection).await?;
-            while let Some((letters, end)) = reader.step().await? {
-                self.save_progress(end).await?;
-                discarded.letters += letters.len() as i64;
-            }
         }
         Ok(discarded)
     }

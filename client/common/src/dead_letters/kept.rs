@@ -7,6 +7,7 @@ use highwater_client::admin::{Admin, FailedRecords};
 use highwater_client::consumer::Fetch;
 use highwater_client::{Client, Compression, ConsumerRecord, Error, Isolation};
 use tokio::time::timeout;
+use uuid::Uuid;
 
 use super::{DeadLetter, DeadLetterError, DeadLetterRange, Selection};
 use crate::assignment::assign_from;
@@ -15,8 +16,8 @@ use crate::wording;
 
 /// The most letters of one step.
 const STEP_LETTERS: i64 = 1000;
-/// How long to wait for the log starts.
-const LOG_START_WAIT: Duration = Duration::from_secs(2);
+/// How long to wait for the log starts, and for the ends of leader epochs.
+const LOOKUP_WAIT: Duration = Duration::from_secs(2);
 /// How long to wait for the records of one step, and how often to look for them.
 const RECORDS_WAIT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -115,30 +116,63 @@ impl KeptLetters {
     }
 }
 
-/// Leaves out the records that retention has deleted. A queue notices that only when a worker uses it.
+/// Leaves out the records that retention has deleted, or that their log has lost. A queue notices that only when a worker
+/// uses it.
 pub(crate) async fn without_deleted(admin: &Admin, failed: Vec<FailedRecords>) -> Vec<FailedRecords> {
-    let mut partitions: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
+    let mut starts = BTreeMap::new();
+    let mut ends = BTreeMap::new();
+    // A partition without a leader keeps all its letters.
+    let _late = tokio::join!(
+        timeout(LOOKUP_WAIT, add_log_starts(admin, &failed, &mut starts)),
+        timeout(LOOKUP_WAIT, add_epoch_ends(admin, &failed, &mut ends)),
+    );
+
+    let mut remaining = Vec::new();
     for range in &failed {
-        partitions.entry(&range.topic).or_default().insert(range.partition);
+        let start = starts.get(&(range.topic_id, range.partition)).copied().unwrap_or(0);
+        let end = range.leader_epoch.and_then(|epoch| ends.get(&(range.topic_id, range.partition, epoch)));
+        remaining.extend(within(range, start, end.map_or(i64::MAX, |end| end - 1)));
+    }
+    remaining
+}
+
+/// Looks up the log starts of the ranges, by topic id and partition.
+async fn add_log_starts(admin: &Admin, failed: &[FailedRecords], starts: &mut BTreeMap<(Uuid, i32), i64>) {
+    let mut partitions: BTreeMap<(&str, Uuid), BTreeSet<i32>> = BTreeMap::new();
+    for range in failed {
+        partitions.entry((range.topic.as_str(), range.topic_id)).or_default().insert(range.partition);
     }
 
-    let mut starts = BTreeMap::new();
-    let lookups = async {
-        for (topic, partitions) in partitions {
-            let partitions = Vec::from_iter(partitions);
-            let resolved = resolve(admin, topic, &partitions, [Position::Earliest]).await.unwrap_or_default();
-            for (partition, start) in partitions.into_iter().zip(resolved) {
-                if let Ok([start]) = start {
-                    starts.insert((topic, partition), start);
-                }
+    for ((topic, topic_id), partitions) in partitions {
+        let partitions = Vec::from_iter(partitions);
+        let resolved = resolve(admin, topic, &partitions, [Position::Earliest]).await.unwrap_or_default();
+        for (partition, start) in partitions.into_iter().zip(resolved) {
+            if let Ok([start]) = start {
+                starts.insert((topic_id, partition), start);
             }
         }
-    };
-    // A partition without a leader keeps all its letters.
-    let _late = timeout(LOG_START_WAIT, lookups).await;
+    }
+}
 
-    let start_of = |range: &FailedRecords| starts.get(&(range.topic.as_str(), range.partition)).copied().unwrap_or(0);
-    failed.iter().filter_map(|range| within(range, start_of(range), i64::MAX)).collect()
+/// Looks up where the leader epochs of the ranges have ended, by topic id, partition and epoch. After a recovery, other
+/// records have the offsets from there on.
+async fn add_epoch_ends(admin: &Admin, failed: &[FailedRecords], ends: &mut BTreeMap<(Uuid, i32, i32), i64>) {
+    let mut partitions: BTreeMap<(&str, i32), BTreeSet<i32>> = BTreeMap::new();
+    for range in failed {
+        if let Some(epoch) = range.leader_epoch {
+            partitions.entry((range.topic.as_str(), epoch)).or_default().insert(range.partition);
+        }
+    }
+
+    for ((name, epoch), partitions) in partitions {
+        let Ok(topic) = admin.describe_topic(name).await else { continue };
+        let epochs: Vec<(i32, i32)> = partitions.into_iter().map(|partition| (partition, epoch)).collect();
+        for (partition, end) in admin.epoch_ends(&topic, &epochs).await.unwrap_or_default() {
+            if end >= 0 {
+                ends.insert((topic.id, partition, epoch), end);
+            }
+        }
+    }
 }
 
 /// Returns how many records of a range have failed.

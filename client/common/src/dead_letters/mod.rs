@@ -12,6 +12,7 @@
 mod dead_letter;
 mod discard;
 mod kept;
+mod mirrored;
 mod reader;
 mod resend;
 mod selection;
@@ -20,13 +21,14 @@ mod topic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use highwater_client::admin::{Admin, FailedRecords, Operation};
+use highwater_client::admin::{Admin, FORMATS, FailedRecords, Operation};
 use highwater_client::{Client, ErrorCode, Isolation, Kind};
 
 pub use self::dead_letter::DeadLetter;
 pub use self::discard::Discarded;
 use self::kept::KeptLetters;
 pub(crate) use self::kept::{failed_count, without_deleted};
+pub(crate) use self::mirrored::MirroredTopics;
 pub use self::reader::DeadLetterReader;
 pub use self::resend::{Outcome, Resender};
 pub use self::selection::{DeadLetterId, DeadLetterRange, Selection};
@@ -38,6 +40,8 @@ pub use crate::subscription::SUBSCRIPTION_TOPIC_SETTING;
 pub const GROUP_TOPIC_SETTING: &str = "errors.deadletterqueue.topic.name";
 /// The setting by which a topic takes the letters of share groups.
 pub const CONSENT_SETTING: &str = "errors.deadletterqueue.group.enable";
+/// The feature level from which on queues keep their failed records.
+const KEPT_LETTERS_LEVEL: i16 = 17;
 
 /// Why letters cannot be read or sent.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +52,9 @@ pub enum DeadLetterError {
     /// The group has no topic for letters, or a chosen letter does not exist.
     #[error("{0}")]
     NotFound(String),
+    /// The state of the cluster does not allow the command.
+    #[error("{0}")]
+    Rejected(String),
     /// The topic of the letters could not be read in time.
     #[error("{0}")]
     TimedOut(String),
@@ -89,6 +96,11 @@ impl DeadLetters {
         let failed = if topic.is_some() { None } else { failed_records(&admin, group).await? };
         let has_failed = failed.as_ref().is_some_and(|failed| !failed.is_empty());
 
+        if let Some(topic) = topic {
+            // A mistyped name must not look like a topic without letters.
+            admin.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
+        }
+
         let mut hides_topic = false;
         let topic = match (topic, &subscription) {
             (Some(topic), _) => Some(topic.to_owned()),
@@ -115,6 +127,10 @@ impl DeadLetters {
             return Err(DeadLetterError::NotFound(format!(
                 "{noun} {group} has no topic for dead letters: name one with `highwater {noun} alter --dead-letter`"
             )));
+        }
+
+        if topic.is_none() && !has_failed {
+            check_level(&admin).await?;
         }
 
         let is_paused = subscription.as_ref().is_some_and(|subscription| subscription.is_paused);
@@ -195,11 +211,14 @@ impl DeadLetters {
         Ok(own.filter_map(|offset| Some((offset.partition, offset.start?))).collect())
     }
 
-    /// Returns the offsets that each partition has now.
+    /// Returns the offsets that each partition has now. A topic that does not exist has no letters.
     async fn logs(&self, name: &str) -> Result<BTreeMap<i32, Range<i64>>, DeadLetterError> {
         // The reader of these offsets stops before an open transaction.
         let admin = self.client.admin().isolation(Isolation::ReadCommitted);
-        let topic = admin.describe_topic(name).await.map_err(|error| error.needing(Operation::Read))?;
+        let topic = match admin.describe_topic(name).await {
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => return Ok(BTreeMap::new()),
+            topic => topic.map_err(|error| error.needing(Operation::Read))?,
+        };
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
         let ends = resolve(&admin, name, &partitions, [Position::Earliest, Position::Latest]).await?;
         let mut logs = BTreeMap::new();
@@ -243,6 +262,18 @@ async fn failed_records(admin: &Admin, group: &str) -> Result<Option<Vec<FailedR
         Err(error) if error.kind() == Kind::Protocol => Ok(None),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Checks that the cluster's feature level lets queues keep their failed records.
+async fn check_level(admin: &Admin) -> Result<(), DeadLetterError> {
+    let features = admin.describe_features().await?;
+    if features.get(FORMATS).is_some_and(|feature| feature.level < KEPT_LETTERS_LEVEL) {
+        return Err(DeadLetterError::Rejected(format!(
+            "without a dead-letter topic, failed records are not kept below {FORMATS} {KEPT_LETTERS_LEVEL}: upgrade all \
+             nodes, then run `highwater cluster upgrade finish`"
+        )));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -73,6 +73,9 @@ impl DeadLetters {
     pub async fn resend(&self, selection: &Selection, may_copy: bool) -> Result<Resender, DeadLetterError> {
         let sources = self.sources().await?;
         let reader = self.read(selection).await?;
+        let includes_topic = reader.start().is_some();
+        self.check_not_mirrored(&reader.kept, includes_topic).await?;
+
         let keeps_progress = *selection == Selection::Waiting;
         // Without the right to save the progress, nothing is sent.
         if keeps_progress && let Some(start) = reader.start() {

@@ -8,7 +8,8 @@ use highwater_client::admin::Admin;
 use highwater_text::terminal::escaped;
 use tokio::time::timeout;
 
-use crate::dead_letters::{failed_count, without_deleted};
+use super::LISTS_WITHIN;
+use crate::dead_letters::{MirroredTopics, failed_count, without_deleted};
 use crate::silence::ANSWER_TIMEOUT;
 use crate::wording;
 
@@ -17,10 +18,17 @@ const NAMED: usize = 10;
 
 /// Returns a sentence for each group that keeps failed records, as far as the client may see them.
 pub(super) async fn warnings(admin: &Admin, nodes: Vec<i32>) -> Vec<String> {
-    let answers = join_all(nodes.into_iter().map(|node| timeout(ANSWER_TIMEOUT, admin.failed_records_on(node)))).await;
+    let (answers, mirrored) = tokio::join!(
+        join_all(nodes.into_iter().map(|node| timeout(ANSWER_TIMEOUT, admin.failed_records_on(node)))),
+        timeout(LISTS_WITHIN, MirroredTopics::describe(admin)),
+    );
     let mut failed: Vec<_> = answers.into_iter().flatten().flatten().flatten().collect();
     // The subscription's own warning is about these.
     failed.retain(|range| !range.is_blocking);
+    // The health of a mirror's source reports these.
+    if let Ok(Ok(mirrored)) = mirrored {
+        failed.retain(|range| mirrored.mirror_of(range).is_none());
+    }
 
     let mut by_group: BTreeMap<String, i64> = BTreeMap::new();
     for range in without_deleted(admin, failed).await {
@@ -32,8 +40,8 @@ pub(super) async fn warnings(admin: &Admin, nodes: Vec<i32>) -> Vec<String> {
         let group = escaped(group);
         let letters = wording::count(*records, "dead letter");
         warnings.push(format!(
-            "group {group} has {letters}: see `highwater dead-letter list {group}`, then resend or discard them before \
-             retention deletes their records"
+            "group {group} has {letters}: see `highwater dead-letter list {group}`, then run `highwater dead-letter \
+             resend {group}` before retention deletes their records, or `highwater dead-letter discard {group}`"
         ));
     }
     if by_group.len() > NAMED {

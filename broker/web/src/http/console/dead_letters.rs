@@ -24,6 +24,7 @@ impl From<DeadLetterError> for HttpError {
         match error {
             DeadLetterError::Client(error) => error.into(),
             DeadLetterError::NotFound(message) => Self::new(ErrorCode::ResourceNotFound, message),
+            DeadLetterError::Rejected(message) => Self::new(ErrorCode::PolicyViolation, message),
             DeadLetterError::TimedOut(message) => Self::new(ErrorCode::RequestTimedOut, message),
         }
     }
@@ -33,11 +34,8 @@ impl From<DeadLetterError> for HttpError {
 pub(super) async fn list(caller: Caller, query: Query) -> Answer {
     let group = required(&query, "group")?;
     let source = match DeadLetters::find(&caller.client().await?, group, None).await {
-        Err(DeadLetterError::NotFound(_)) => {
-            return Ok(Json(
-                json!({ "topic": null, "letters": [], "has_more": false, "allowed_on_progress": [], "missing": [] }),
-            ));
-        }
+        Err(DeadLetterError::NotFound(_)) => return no_letters(&[]),
+        Err(DeadLetterError::Rejected(reason)) => return no_letters(&[reason]),
         found => found?,
     };
     let mut reader =
@@ -68,6 +66,11 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer {
         "allowed_on_progress": allowed::operations(&caller, ResourceType::Group, &progress_group(group)),
         "missing": missing,
     })))
+}
+
+/// Returns an empty list, with the reasons why it is incomplete.
+fn no_letters(missing: &[String]) -> Answer {
+    Ok(Json(json!({ "topic": null, "letters": [], "has_more": false, "allowed_on_progress": [], "missing": missing })))
 }
 
 /// Describes letters until decoding has written `room` bytes. Also returns how many it has written.
