@@ -18,7 +18,7 @@ pub(crate) struct CsvFlags {
     /// Take this row of CSV as the header, and skip those above; 0 is for a file without one [default: detect it].
     #[arg(long, value_name = "N", value_parser = units::number::<u64>(0))]
     pub(super) header_row: Option<u64>,
-    /// Skip this many rows at the end of CSV, up to 255 and not counting empty ones [default: those that are notes].
+    /// Skip this many rows at the end of CSV, up to 255 and not counting empty ones [default: those that can only be notes].
     #[arg(long, value_name = "N", value_parser = units::number::<u8>(0))]
     pub(super) footer_rows: Option<u8>,
     /// Add or drop empty cells at the end of each row of CSV, so that it is as long as the header.

@@ -96,14 +96,15 @@ impl Plan {
         let (named, skipped_bytes) = dialect::separator_line(&head).unzip();
         let skipped_bytes = skipped_bytes.unwrap_or(0);
         let mut dialect = dialect::detect(&head[skipped_bytes..], flags.separator.or(named), flags)?;
-        let text = open_text(open()?, encoding, skipped_bytes)?;
-        dialect.is_spaced = quotes::has_spaced_cells(text, dialect.separator, dialect.header_row);
+        dialect.is_spaced = quotes::has_spaced_cells(&head[skipped_bytes..], dialect.separator, dialect.header_row);
         if flags.header_row.is_none() && dialect.header_row > 1 {
             let rows = count(dialect.header_row - 1, "row");
             findings.detected.push(format!("skipped {rows} above the header (--header-row)"));
         }
 
-        let mut rows = Rows::open(open_text(open()?, encoding, skipped_bytes)?, dialect)?;
+        // The start of a pipe does not end with notes.
+        let footer_rows = if is_whole { dialect.footer_rows } else { dialect.footer_rows.or(Some(0)) };
+        let mut rows = Rows::open(open_text(open()?, encoding, skipped_bytes)?, Dialect { footer_rows, ..dialect })?;
         rows.totals = is_whole.then(Totals::default);
         let mut survey = Survey::new(rows, options)?;
         match survey.read() {

@@ -1,4 +1,4 @@
-//! Tells notes below a table from its last rows. A row that was cut off, or has only its first cell, is no note.
+//! Tells notes below a table from its last rows. Only a row that reads as a note, and cannot be a record, is surely one.
 
 use csv::StringRecord;
 
@@ -39,12 +39,14 @@ pub(super) struct Habits {
     /// The rows that might have been notes.
     texts: u64,
     is_last_text: bool,
+    is_last_note: bool,
 }
 
 impl Habits {
     pub(super) fn add(&mut self, row: &StringRecord, number: u64) {
         self.spaced_rows += u64::from(self.is_set_apart(number));
         self.is_last_text = row.len() > 1 && is_text(row);
+        self.is_last_note = self.is_last_text && reads_as_note(row);
         self.texts += u64::from(self.is_last_text);
         self.rows += 1;
         self.number = number;
@@ -55,19 +57,8 @@ impl Habits {
         if width < 2 || self.rows == 0 || !is_text(row) {
             return false;
         }
-        let fits_table = row.len() == width;
-        if fits_table && self.is_last_text {
-            return false;
-        }
-
-        let text = filled(row).collect::<Vec<_>>().join(" ").to_lowercase();
         let is_set_apart = self.is_set_apart(number) && 2 * self.spaced_rows < self.rows;
-        let is_sentence = text.split_whitespace().count() > 3 && text.ends_with('.');
-        if fits_table {
-            is_set_apart || is_marked(&text) || is_sentence && self.texts == 0
-        } else {
-            is_set_apart || is_marked(&text) || is_sentence || text.contains(": ")
-        }
+        is_set_apart || !self.is_last_note && reads_as_note(row)
     }
 
     /// Warns if the last row is sent although it is the only one that looks like a note.
@@ -85,6 +76,16 @@ impl Habits {
     fn is_set_apart(&self, number: u64) -> bool {
         self.rows > 0 && number > self.number + 1
     }
+}
+
+/// Whether a row is one text with the mark or the label of a note, or a full sentence.
+pub(super) fn reads_as_note(row: &StringRecord) -> bool {
+    if !is_text(row) {
+        return false;
+    }
+    let text = filled(row).collect::<Vec<_>>().join(" ").to_lowercase();
+    let is_sentence = text.split_whitespace().count() > 3 && text.ends_with('.');
+    is_marked(&text) || is_sentence || text.contains(": ")
 }
 
 /// Whether a row may follow the first note. It may have a number or a symbol, and its explanation.

@@ -4,6 +4,8 @@
 
 use std::io::{BufRead, Error, ErrorKind, Read, Result};
 
+use super::encoding::is_line_end;
+
 pub(super) const MAX_ROW_BYTES: usize = 16 << 20;
 const MAX_CELLS: usize = 20_000;
 /// The most bytes that are checked at a time.
@@ -26,10 +28,10 @@ struct Checker {
     spaces: usize,
     is_after_cr: bool,
     is_after_separator: bool,
-    /// Whether a space after a separator belongs to that separator.
-    drops_space: bool,
-    /// The last line in which an unquoted cell follows a separator without a space, or 0.
-    unspaced_line: u64,
+    /// Whether the spaces after a separator belong to that separator.
+    drops_spaces: bool,
+    /// The separators that a space follows, less those that an unquoted cell follows directly. `None` before the first of either.
+    spaced_surplus: Option<i64>,
     output: Vec<u8>,
 }
 
@@ -45,35 +47,22 @@ enum QuoteState {
 }
 
 impl<'a> StrictQuotes<'a> {
-    pub(super) fn new(source: Box<dyn BufRead + 'a>, separator: u8, drops_space: bool) -> Self {
-        let checker = Checker {
-            separator,
-            state: QuoteState::CellStart,
-            line: 1,
-            row_bytes: 0,
-            row_cells: 1,
-            spaces: 0,
-            is_after_cr: false,
-            is_after_separator: false,
-            drops_space,
-            unspaced_line: 0,
-            output: Vec::new(),
-        };
-        Self { source, checker, consumed: 0 }
+    pub(super) fn new(source: Box<dyn BufRead + 'a>, separator: u8, drops_spaces: bool) -> Self {
+        Self { source, checker: Checker::new(separator, drops_spaces), consumed: 0 }
     }
 }
 
-/// Whether, from this line on, each cell after a separator is empty, is quoted or begins with a space.
-pub(super) fn has_spaced_cells(source: Box<dyn BufRead + '_>, separator: u8, first_line: u64) -> bool {
-    let mut text = StrictQuotes::new(source, separator, false);
-    let mut buffer = vec![0; STEP_BYTES];
+/// Whether, from this line on, a space follows a separator at least as often as an unquoted cell does.
+pub(super) fn has_spaced_cells(head: &[u8], separator: u8, first_line: u64) -> bool {
+    let mut checker = Checker::new(separator, false);
     // The survey of the rows reports any mistake.
-    while text.read(&mut buffer).is_ok_and(|count| count > 0) {
-        if text.checker.unspaced_line >= first_line.max(1) {
-            return false;
+    for line in head.split_inclusive(is_line_end) {
+        if checker.line <= first_line {
+            checker.spaced_surplus = None;
         }
+        checker.check(line);
     }
-    true
+    checker.spaced_surplus.is_some_and(|surplus| surplus >= 0)
 }
 
 impl Read for StrictQuotes<'_> {
@@ -103,6 +92,22 @@ impl Read for StrictQuotes<'_> {
 }
 
 impl Checker {
+    fn new(separator: u8, drops_spaces: bool) -> Self {
+        Self {
+            separator,
+            state: QuoteState::CellStart,
+            line: 1,
+            row_bytes: 0,
+            row_cells: 1,
+            spaces: 0,
+            is_after_cr: false,
+            is_after_separator: false,
+            drops_spaces,
+            spaced_surplus: None,
+            output: Vec::new(),
+        }
+    }
+
     fn check(&mut self, mut bytes: &[u8]) {
         while let [byte, rest @ ..] = bytes {
             self.state = self.advance(*byte);
@@ -138,9 +143,13 @@ impl Checker {
 
         if std::mem::take(&mut self.is_after_separator) && byte != self.separator {
             match byte {
-                b' ' if self.drops_space => return QuoteState::CellStart,
-                b' ' | b'"' | b'\r' | b'\n' => {}
-                _ => self.unspaced_line = self.line,
+                b' ' if self.drops_spaces => {
+                    self.is_after_separator = true;
+                    return QuoteState::CellStart;
+                }
+                b'"' | b'\r' | b'\n' => {}
+                b' ' => *self.spaced_surplus.get_or_insert(0) += 1,
+                _ => *self.spaced_surplus.get_or_insert(0) -= 1,
             }
         }
 

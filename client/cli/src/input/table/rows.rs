@@ -18,7 +18,7 @@ const END_OF_FILE: &str = "\u{1a}";
 #[derive(Clone, Copy)]
 pub(super) struct Dialect {
     pub separator: u8,
-    /// Whether the separator includes a space after it.
+    /// Whether the separator includes the spaces after it.
     pub is_spaced: bool,
     /// Counted from 1, or 0 for a file without a header.
     pub header_row: u64,
@@ -152,12 +152,31 @@ impl<'a> Rows<'a> {
         }
         for distance in 1..=MAX_NOTES {
             match self.peek(distance)? {
-                None => return Ok(true),
+                None => return self.check_notes().map(|()| true),
                 Some(row) if notes::may_continue(row, width) => {}
                 Some(_) => break,
             }
         }
         Ok(false)
+    }
+
+    /// Fails if any of the rows that are left may be data. Spreadsheets pad a note to the width of the table, so that it
+    /// looks like a row with empty cells.
+    fn check_notes(&self) -> Result<()> {
+        let width = self.header.len();
+        let fits_table = |row: &StringRecord| row.len() == width || self.dialect.pads_rows;
+        if self.ahead.iter().all(|(_, row)| notes::reads_as_note(row) && !fits_table(row)) {
+            return Ok(());
+        }
+
+        let (number, row) = self.ahead.front().expect("a row was read ahead");
+        let first = shown(notes::filled(row).next().unwrap_or_default());
+        let rows = self.ahead.len();
+        Err(Error::other(format!(
+            "{first} in row {number} may be data, or a note below the table: skip the last {} with --footer-rows {rows}, \
+             or send all with --footer-rows 0",
+            count(rows, "row")
+        )))
     }
 
     /// Each of several joined files may have a byte-order mark.

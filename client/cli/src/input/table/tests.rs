@@ -63,10 +63,20 @@ fn a_space_after_each_separator_is_no_part_of_a_cell() {
     }
     check(format!("Cities,2026\n\n{file}"), "", records, "skipped 2 rows above the header");
 
-    check("id, city\n1, Berlin\n2,Oslo\n", "", "{'id':1,'city':' Berlin'}{'id':2,'city':'Oslo'}", "");
-    check("id, city\n1, Ulm\n2,\" Oslo\"\n", "", "{'id':1,'city':'Ulm'}{'id':2,'city':' Oslo'}", "");
-    check("id,city\n1, Berlin\n", "", "{'id':1,'city':' Berlin'}", "");
-    check("id, city\n1,  Berlin\n", "", "{'id':1,'city':' Berlin'}", "");
+    let cities = "{'id':1,'city':'Berlin'}{'id':2,'city':'Oslo'}";
+    for file in
+        ["id, city\n1, Berlin\n2,Oslo\n", "id,city\n1, Berlin\n2, Oslo\n", "id,  city\n1,  Berlin\n2,    Oslo\n"]
+    {
+        check(file, "", cities, "");
+    }
+    check("id,city\n1, Berlin\n", "", "{'id':1,'city':'Berlin'}", "");
+}
+
+#[test]
+fn spaces_in_quotes_or_in_a_tight_file_are_data() {
+    let cities = "{'id':1,'city':'Ulm'}{'id':2,'city':' Oslo'}";
+    check("id, city\n1, Ulm\n2,\" Oslo\"\n", "", cities, "");
+    check("id,city\n1,Ulm\n2, Oslo\n", "", cities, "");
 }
 
 #[test]
@@ -141,16 +151,21 @@ fn numbers_stay_text_only_with_a_warning() {
 fn notes_below_a_table_are_skipped() {
     let table = "town,year,people\nUlm,2025,7\n";
     let record = "{'town':'Ulm','year':2025,'people':7}";
+    for notes in ["\nThese figures are provisional.\nSource: office\n", "Source: office, Ulm\n* estimated"] {
+        check(format!("{table}{notes}"), "", record, "skipped 2 rows of notes");
+        rejects(format!("{table}{notes}"), "--pad-rows", "--footer-rows 2");
+    }
     for notes in [
-        "\nFigures are provisional\nSource: office\n",
+        "\nProvisional\nSource: office\n",
         ",,\nProvisional,,\nOffice,,\n,,\n",
-        "Source: office, Ulm, 2025\n* estimated",
+        "Source: office,,\n* estimated,,\n",
         "Footnotes:\n1,Without visitors\n",
     ] {
-        check(format!("{table}{notes}"), "", record, "skipped 2 rows of notes");
-        check(format!("{table}{notes}"), "--pad-rows", record, "skipped 2 rows of notes");
+        rejects(format!("{table}{notes}"), "", "skip the last 2 rows with --footer-rows 2");
+        check(format!("{table}{notes}"), "--footer-rows 2", record, if notes.starts_with(',') { "empty" } else { "" });
     }
-    check(format!("Towns\n\n{table}\na\nb\nc\nd\n"), "", record, "from \"a\" in row 6");
+    rejects(format!("Towns\n\n{table}\na\nb\nc\nd\n"), "", "\"a\" in row 6");
+    rejects(format!("{table}Bonn,,\nSource: office,,\n"), "", "--footer-rows 1");
 
     for no_notes in ["Bonn", "Bonn,2025", "\nNorth\nKiel,2025,3\n"] {
         rejects(format!("{table}{no_notes}"), "", "--footer-rows");
@@ -158,6 +173,14 @@ fn notes_below_a_table_are_skipped() {
     let with_bonn = format!("{record}{{'town':'Bonn','year':null,'people':null}}");
     check(format!("{table}Bonn,,\n"), "", &with_bonn, "");
     check(format!("{table}\nBonn,,\n"), "--footer-rows 0", &with_bonn, "");
+}
+
+/// Carl had no address, and was skipped as a note.
+#[test]
+fn a_last_row_that_may_be_data_needs_a_flag() {
+    for last in ["\nCarl,\n", "\nCarl\n", "* Carl,\n", "Carl has no address yet.,\n"] {
+        rejects(format!("name,email\nAnn,a@x\n{last}"), "", "may be data, or a note");
+    }
 }
 
 /// The row was sent with a warning, so each sum over the topic was doubled.
