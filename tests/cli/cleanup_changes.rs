@@ -5,7 +5,7 @@ use highwater_tests::command::USAGE;
 use highwater_tests::node::TestNode;
 use serde_json::json;
 
-use crate::restore::{fails, run};
+use crate::restore::{Bucket, fails, run};
 
 /// Writes three records that are two days old, and a new one.
 fn fill(broker: &TestNode, topic: &str) {
@@ -72,4 +72,41 @@ fn a_script_deletes_no_records_without_yes() {
 
     run(&broker, "topic alter empty --set retention.ms=30", "");
     run(&broker, "topic alter full --set retention.ms=3d", "");
+}
+
+/// `--unset min.compaction.lag.ms` let compaction remove old values, without a word.
+#[test]
+fn earlier_compaction_needs_consent() {
+    let broker = TestNode::start(&[]);
+    run(&broker, "topic create keyed empty -p 1 -c cleanup.policy=compact -c min.compaction.lag.ms=30d", "");
+    run(&broker, "topic create plain -p 1 -c min.compaction.lag.ms=30d", "");
+    fill(&broker, "keyed");
+    fill(&broker, "plain");
+
+    for change in ["--unset min.compaction.lag.ms", "--set min.compaction.lag.ms=1d", "--set delete.retention.ms=0"] {
+        fails(&broker, USAGE, &format!("topic alter keyed {change}"), "add --yes");
+        run(&broker, &format!("topic alter empty plain {change}"), "");
+    }
+    fails(&broker, USAGE, "cluster config --set log.cleaner.delete.retention.ms=0", "records in keyed");
+    run(&broker, "topic alter keyed --set min.compaction.lag.ms=3d --set delete.retention.ms=2d", "");
+}
+
+/// A shorter delay removed the only backup of a deleted topic, without a word.
+#[test]
+fn the_backup_of_a_deleted_topic_goes_only_with_consent() {
+    let shorten = "cluster config --set remote.delete.delay.ms=1s";
+    run(&TestNode::start(&[]), shorten, "");
+
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[("remote.delete.delay.ms", "60000")]);
+    run(&broker, shorten, "");
+    run(&broker, "cluster config --set remote.delete.delay.ms=1d", "");
+    run(&broker, "produce gone --create", "a\n");
+    run(&broker, "topic delete gone --yes", "");
+
+    for command in [shorten, "cluster config --unset remote.delete.delay.ms"] {
+        fails(&broker, USAGE, command, "the deleted topic gone");
+    }
+    run(&broker, "cluster config --set remote.delete.delay.ms=1h", "");
+    run(&broker, &format!("{shorten} --yes"), "");
 }

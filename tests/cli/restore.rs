@@ -406,7 +406,7 @@ fn a_deleted_topic_comes_back_beside_its_namesake() {
     assert_eq!(subjects(&object(&broker, &format!("restore --topic {first} --as back --yes")), "done"), json!([]));
     assert!(run(&broker, "topic describe back", "").text().contains("retention.ms"));
 
-    run(&broker, "cluster config --set remote.delete.delay.ms=1000", "");
+    run(&broker, "cluster config --set remote.delete.delay.ms=1000 --yes", "");
     wait::until("the deleted topic's folder goes", DEADLINE, || {
         bucket.files(&format!("{cluster_id}/{first}")).is_empty()
     });

@@ -167,6 +167,25 @@ impl Admin {
         keys: &[String],
     ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
         let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
+        let results = self.describe_synonyms(broker, &resources, keys).await?;
+        let results = in_order(topics, results, |result| result.resource_name.clone());
+        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
+    }
+
+    /// Returns some settings of a broker, in the form of [`Admin::describe_topic_synonyms`].
+    #[doc(hidden)]
+    pub async fn describe_broker_synonyms(&self, broker: i32, keys: &[String]) -> Result<Vec<ConfigEntry>> {
+        let resources = [ConfigResource::Broker(broker)];
+        let results = self.describe_synonyms(broker, &resources, keys).await?;
+        self.entries(&resources[0], results.into_iter().next().ok_or_else(missing_result)?)
+    }
+
+    async fn describe_synonyms(
+        &self,
+        broker: i32,
+        resources: &[ConfigResource],
+        keys: &[String],
+    ) -> Result<Vec<DescribeConfigsResult>> {
         let request = DescribeConfigsRequest {
             resources: resources.iter().map(|resource| resource.to_describe(Some(keys))).collect(),
             include_synonyms: true,
@@ -183,8 +202,7 @@ impl Admin {
                 ..DescribeConfigsResourceResult::default()
             }));
         }
-        let results = in_order(topics, response.results, |result| result.resource_name.clone());
-        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
+        Ok(response.results)
     }
 
     pub(super) fn entries(&self, resource: &impl Display, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {

@@ -11,8 +11,8 @@ use super::{SOON_MS, uncounted};
 use crate::remote::Remote;
 use crate::{units, wording};
 
-/// The start of a partition, its end, and the first record that is young enough.
-const LOOKUPS: usize = 3;
+/// The start of a partition, its end, the first record that is young enough, and the first that is so before the change.
+const LOOKUPS: usize = 4;
 
 /// A rule that a topic is about to get.
 pub(super) struct Tightening<'a> {
@@ -35,11 +35,17 @@ pub(super) async fn describe(admin: &Admin, tightenings: &[Tightening<'_>], now_
     let mut lookups = Vec::new();
     for Tightening { topic, rule } in tightenings {
         let young = match rule {
-            Rule::Age { ms } => StartFrom::Timestamp((now_ms + SOON_MS).saturating_sub(*ms)),
+            Rule::Age { ms } | Rule::CompactionLag { ms, .. } | Rule::TombstoneAge { ms } => {
+                StartFrom::Timestamp((now_ms + SOON_MS).saturating_sub(*ms))
+            }
+            _ => StartFrom::Offset(0),
+        };
+        let protected = match rule {
+            Rule::CompactionLag { old_ms, .. } => StartFrom::Timestamp(now_ms.saturating_sub(*old_ms)),
             _ => StartFrom::Offset(0),
         };
         for partition in &topic.partitions {
-            let positions: [_; LOOKUPS] = [StartFrom::Earliest, StartFrom::Latest, young];
+            let positions: [_; LOOKUPS] = [StartFrom::Earliest, StartFrom::Latest, young, protected];
             lookups.extend(positions.map(|position| (topic.name.clone(), partition.index, position)));
         }
     }
@@ -61,11 +67,15 @@ impl Tightening<'_> {
     fn sentence(&self, listed: &[ListedOffset], sizes: &Sizes) -> Option<String> {
         let mut all = 0;
         let mut deleted = 0;
-        for [start, end, young] in listed.as_chunks::<LOOKUPS>().0 {
+        for [start, end, young, protected] in listed.as_chunks::<LOOKUPS>().0 {
             let key = (start.topic.clone(), start.partition);
             let offsets = start.offset..end.offset;
             let first_kept = match self.rule {
-                Rule::Age { .. } => Some(young.offset).filter(|offset| *offset >= 0),
+                // The old lag protects no record that the new one does not.
+                Rule::CompactionLag { .. } if protected.offset == young.offset => Some(offsets.start),
+                Rule::Age { .. } | Rule::CompactionLag { .. } | Rule::TombstoneAge { .. } => {
+                    Some(young.offset).filter(|offset| *offset >= 0)
+                }
                 Rule::Size { bytes } => sizes.first_within(&key, &offsets, bytes),
                 Rule::Compaction => None,
                 Rule::EndOfTiering => sizes.remote.partitions.get(&key).map(|partition| partition.local_start),
@@ -80,6 +90,8 @@ impl Tightening<'_> {
                 format!("the oldest beyond {} in each partition, by their average size", units::human_size(bytes))
             }
             Rule::Compaction => "those without a key, and all but the newest of each key".to_owned(),
+            Rule::CompactionLag { .. } => "those whose key has a newer record".to_owned(),
+            Rule::TombstoneAge { .. } => "the tombstones, which a consumer may not have read yet".to_owned(),
             Rule::EndOfTiering => "those that only the bucket has".to_owned(),
         };
         let all = wording::count(all, "record");

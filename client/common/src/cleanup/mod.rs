@@ -3,13 +3,14 @@
 //! Invariant: what cannot be counted gets a warning, too.
 
 mod count;
+mod deleted_topics;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigResource};
-use highwater_client::{Result, Topic};
+use highwater_client::{Error, Result, Topic};
 
 use self::count::Tightening;
 pub use self::settings::Cleanup;
@@ -27,13 +28,14 @@ pub type Alteration<'a> = (&'a ConfigResource, &'a [ConfigChange]);
 
 /// Returns a sentence for each topic and each way in which all these changes together delete its records.
 pub async fn warnings(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Vec<String> {
-    let mut alterations = alterations.to_vec();
-    alterations.retain(|(_, changes)| changes.iter().any(settings::is_about_cleanup));
-    if alterations.is_empty() {
-        return Vec::new();
-    }
+    let all = async {
+        let mut warnings = compare(admin, &matching(alterations, settings::is_about_cleanup), now_ms).await?;
+        let of_delay = matching(alterations, settings::is_about_delete_delay);
+        warnings.extend(deleted_topics::describe(admin, &of_delay, now_ms).await?);
+        Ok::<_, Error>(warnings)
+    };
 
-    let why = match tokio::time::timeout(COUNT_TIME, compare(admin, &alterations, now_ms)).await {
+    let why = match tokio::time::timeout(COUNT_TIME, all).await {
         Ok(Ok(warnings)) => return warnings,
         Ok(Err(error)) => wording::client_error(&error),
         Err(_) => format!("no answer within {COUNT_TIME:?}"),
@@ -41,7 +43,14 @@ pub async fn warnings(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64
     vec![format!("this may delete records, which cannot be counted: {why}")]
 }
 
+fn matching<'a>(alterations: &[Alteration<'a>], is_relevant: fn(&ConfigChange) -> bool) -> Vec<Alteration<'a>> {
+    alterations.iter().copied().filter(|(_, changes)| changes.iter().any(is_relevant)).collect()
+}
+
 async fn compare(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Result<Vec<String>> {
+    if alterations.is_empty() {
+        return Ok(Vec::new());
+    }
     let topics = affected_topics(admin, alterations).await?;
     let mut warnings = BTreeSet::new();
     let mut by_broker: BTreeMap<i32, Vec<&Topic>> = BTreeMap::new();
@@ -64,7 +73,7 @@ async fn compare(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> 
                 match entries {
                     Ok(entries) => {
                         let before = Cleanup::of(&entries);
-                        let after = Layers::of(&entries).after(alterations, &topic.name, broker);
+                        let after = Layers::of(&entries).after(alterations, Some(&topic.name), broker).cleanup();
                         for rule in after.rules_beyond(before) {
                             tightenings.insert((&topic.name, rule), Tightening { topic, rule });
                         }

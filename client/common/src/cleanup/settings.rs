@@ -1,4 +1,4 @@
-//! The settings by which a topic deletes records, before and after a change.
+//! The settings by which a topic or the bucket deletes records, before and after a change.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,17 @@ use highwater_client::admin::{ConfigChange, ConfigEntry, ConfigResource};
 use super::Alteration;
 
 /// Each with Kafka's default, which brokers do not always list.
-pub(super) const SETTINGS: [(&str, &str); 5] = [
+pub(super) const SETTINGS: [(&str, &str); 7] = [
     ("cleanup.policy", "delete"),
     ("retention.ms", "604800000"),
     ("retention.bytes", "-1"),
+    ("min.compaction.lag.ms", "0"),
+    ("delete.retention.ms", "86400000"),
     ("remote.storage.enable", "false"),
     ("delivery.delay.enable", "false"),
 ];
+/// The setting of brokers that keeps deleted topics in the bucket, with its default.
+pub(super) const DELETE_DELAY: (&str, &str) = ("remote.delete.delay.ms", "86400000");
 /// The nearest first.
 const SOURCES: [&str; 5] = ["topic", "broker", "cluster", "startup", "default"];
 
@@ -26,6 +30,10 @@ pub struct Cleanup {
     pub retention_bytes: Option<i64>,
     /// Whether it is compacted.
     pub compacts: bool,
+    /// `min.compaction.lag.ms`, or `None` without compaction.
+    compaction_lag_ms: Option<i64>,
+    /// The same for `delete.retention.ms`.
+    tombstone_ms: Option<i64>,
     is_tiered: bool,
 }
 
@@ -35,10 +43,12 @@ pub(super) enum Rule {
     Age { ms: i64 },
     Size { bytes: i64 },
     Compaction,
+    CompactionLag { ms: i64, old_ms: i64 },
+    TombstoneAge { ms: i64 },
     EndOfTiering,
 }
 
-/// The values that a topic has or inherits, by setting and source.
+/// The values that a topic or a broker has or inherits, by setting and source.
 pub(super) struct Layers(BTreeMap<(&'static str, &'static str), String>);
 
 impl Cleanup {
@@ -54,6 +64,10 @@ impl Cleanup {
         rules.extend(lowered(before.retention_ms, self.retention_ms).map(|ms| Rule::Age { ms }));
         rules.extend(lowered(before.retention_bytes, self.retention_bytes).map(|bytes| Rule::Size { bytes }));
         rules.extend((self.compacts && !before.compacts).then_some(Rule::Compaction));
+        if let Some(old_ms) = before.compaction_lag_ms {
+            rules.extend(lowered(Some(old_ms), self.compaction_lag_ms).map(|ms| Rule::CompactionLag { ms, old_ms }));
+            rules.extend(lowered(before.tombstone_ms, self.tombstone_ms).map(|ms| Rule::TombstoneAge { ms }));
+        }
         rules.extend((before.is_tiered && !self.is_tiered).then_some(Rule::EndOfTiering));
         rules
     }
@@ -63,7 +77,7 @@ impl Layers {
     pub(super) fn of(entries: &[ConfigEntry]) -> Self {
         let mut values = BTreeMap::new();
         for entry in entries {
-            if let Some((setting, unit)) = topic_setting(&entry.name)
+            if let Some((setting, unit)) = known_setting(&entry.name)
                 && let Some(value) = &entry.value
             {
                 // Kafka lists hours as they are set, and Highwater as milliseconds.
@@ -72,17 +86,17 @@ impl Layers {
                 values.entry((setting, entry.source)).or_insert(value);
             }
         }
-        for (setting, default) in SETTINGS {
+        for (setting, default) in SETTINGS.into_iter().chain([DELETE_DELAY]) {
             values.entry((setting, "default")).or_insert_with(|| default.to_owned());
         }
         Self(values)
     }
 
-    /// Makes the changes that concern this topic on this broker.
-    pub(super) fn after(mut self, alterations: &[Alteration<'_>], topic: &str, broker: i32) -> Cleanup {
+    /// Makes the changes that concern this broker, and this topic on it.
+    pub(super) fn after(mut self, alterations: &[Alteration<'_>], topic: Option<&str>, broker: i32) -> Self {
         for (resource, changes) in alterations {
             let source = match resource {
-                ConfigResource::Topic(name) if name == topic => "topic",
+                ConfigResource::Topic(name) if Some(name.as_str()) == topic => "topic",
                 ConfigResource::Broker(id) if *id == broker => "broker",
                 ConfigResource::Cluster => "cluster",
                 ConfigResource::Topic(_) | ConfigResource::Broker(_) => continue,
@@ -91,11 +105,15 @@ impl Layers {
                 self.change(source, change);
             }
         }
-        self.cleanup()
+        self
+    }
+
+    pub(super) fn delete_delay_ms(&self) -> Option<i64> {
+        self.value(DELETE_DELAY.0).parse().ok()
     }
 
     fn change(&mut self, source: &'static str, change: &ConfigChange) {
-        let Some((setting, _)) = topic_setting(name_of(change)) else { return };
+        let Some((setting, _)) = known_setting(name_of(change)) else { return };
         // As in Kafka, a list that is not set begins as the default, and not as what it inherits.
         let old = self.0.remove(&(setting, source)).unwrap_or_else(|| self.0[&(setting, "default")].clone());
         let new = match change {
@@ -113,16 +131,20 @@ impl Layers {
         SOURCES.into_iter().find_map(|source| self.0.get(&(setting, source))).expect("each has a default").trim()
     }
 
-    fn cleanup(&self) -> Cleanup {
+    pub(super) fn cleanup(&self) -> Cleanup {
         let policy = self.value("cleanup.policy");
         let limit =
             |setting| self.value(setting).parse::<i64>().ok().filter(|limit| *limit >= 0 && has_word(policy, "delete"));
         let is_on = |setting| self.value(setting).eq_ignore_ascii_case("true");
         let is_tiered = is_on("remote.storage.enable");
+        let compacts = has_word(policy, "compact") && !is_tiered && !is_on("delivery.delay.enable");
+        let compaction_limit = |setting| self.value(setting).parse::<i64>().ok().filter(|_| compacts);
         Cleanup {
             retention_ms: limit("retention.ms"),
             retention_bytes: limit("retention.bytes"),
-            compacts: has_word(policy, "compact") && !is_tiered && !is_on("delivery.delay.enable"),
+            compacts,
+            compaction_lag_ms: compaction_limit("min.compaction.lag.ms"),
+            tombstone_ms: compaction_limit("delete.retention.ms"),
             is_tiered,
         }
     }
@@ -130,6 +152,10 @@ impl Layers {
 
 pub(super) fn is_about_cleanup(change: &ConfigChange) -> bool {
     topic_setting(name_of(change)).is_some()
+}
+
+pub(super) fn is_about_delete_delay(change: &ConfigChange) -> bool {
+    name_of(change) == DELETE_DELAY.0
 }
 
 fn name_of(change: &ConfigChange) -> &str {
@@ -141,9 +167,14 @@ fn name_of(change: &ConfigChange) -> &str {
     }
 }
 
-/// Returns the setting that a name of a topic or a broker stands for, and the name's unit.
+/// Returns the setting that a name stands for, and the name's unit.
+fn known_setting(name: &str) -> Option<(&'static str, i64)> {
+    if name == DELETE_DELAY.0 { Some((DELETE_DELAY.0, 1)) } else { topic_setting(name) }
+}
+
+/// Returns the setting of topics that a name of a topic or a broker stands for, and the name's unit.
 fn topic_setting(name: &str) -> Option<(&'static str, i64)> {
-    match name.strip_prefix("log.").unwrap_or(name) {
+    match name.strip_prefix("log.cleaner.").or_else(|| name.strip_prefix("log.")).unwrap_or(name) {
         "retention.hours" => Some(("retention.ms", 3_600_000)),
         "retention.minutes" => Some(("retention.ms", 60_000)),
         name => SETTINGS.into_iter().find(|(setting, _)| *setting == name).map(|(setting, _)| (setting, 1)),

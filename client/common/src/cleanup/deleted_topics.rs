@@ -1,0 +1,50 @@
+//! Finds the deleted topics that leave the bucket because of a shorter `remote.delete.delay.ms`.
+
+use highwater_client::Result;
+use highwater_client::admin::Admin;
+
+use super::settings::{DELETE_DELAY, Layers};
+use super::{Alteration, SOON_MS};
+
+/// Returns a sentence for each deleted topic that can be restored now, and not after these changes.
+pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Result<Vec<String>> {
+    if alterations.is_empty() {
+        return Ok(Vec::new());
+    }
+    let Some(delay_ms) = lowered_delay_ms(admin, alterations).await? else { return Ok(Vec::new()) };
+
+    let mut sentences = Vec::new();
+    for topic in admin.list_backups().await?.topics {
+        if topic.saved_at_ms.is_none_or(|deleted_ms| deleted_ms.saturating_add(delay_ms) < now_ms + SOON_MS) {
+            sentences.push(format!(
+                "this deletes the backup of the deleted topic {}: it cannot be restored then",
+                topic.name
+            ));
+        }
+    }
+    Ok(sentences)
+}
+
+/// Returns the shortest delay to which a broker with a bucket is lowered. Any broker may come to do the deleting.
+async fn lowered_delay_ms(admin: &Admin, alterations: &[Alteration<'_>]) -> Result<Option<i64>> {
+    let keys = [DELETE_DELAY.0.to_owned()];
+    let cluster = admin.describe_cluster().await?;
+    let mut delays = Vec::new();
+    for broker in cluster.brokers {
+        if cluster.fenced.contains(&broker.id) {
+            continue;
+        }
+        let layers = Layers::of(&admin.describe_broker_synonyms(broker.id, &keys).await?);
+        let before = layers.delete_delay_ms();
+        let after = layers.after(alterations, None, broker.id).delete_delay_ms();
+        if after >= before {
+            continue;
+        }
+
+        let storage = admin.describe_remote_storage(broker.id, Some(&[]), true).await?;
+        if storage.bucket.is_some_and(|bucket| bucket.url.is_some()) {
+            delays.extend(after);
+        }
+    }
+    Ok(delays.into_iter().min())
+}
