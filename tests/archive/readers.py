@@ -23,7 +23,7 @@ def produce(run: Pipeline, topic: str, numbers: range, days: int = 1) -> None:
     """Writes the value {"id": N} for each number, with timestamps in turn on today and the days before."""
     now = int(time.time() * 1000)
     records = ({"key": str(number), "value": {"id": number}, "timestamp": now - number % days * DAY_MS} for number in numbers)
-    run.highwater("produce", topic, "--input", "json", input="\n".join(map(json.dumps, records)))
+    run.highwater("produce", topic, "--input", "json", "--yes", input="\n".join(map(json.dumps, records)))
 
 
 def start_archiver(run: Pipeline, name: str, *arguments: object) -> Process:

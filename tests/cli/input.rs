@@ -55,7 +55,7 @@ fn text_from_windows_is_decoded() {
 fn json_of_other_tools_and_people_is_read() {
     let broker = TestNode::start(&[]);
     broker.ok(&["topic", "create", "t"], "");
-    let produce = ["produce", "t", "--input", "json"];
+    let produce = ["produce", "t", "--input", "json", "--yes"];
     for (text, why) in [("{}", "no value"), ("{\"id\":1}", "omit --input"), ("7", "expected a JSON object")] {
         let done = broker.run(&produce, text);
         assert!(done.code == ERROR && done.stderr.contains(why), "{text}: {}", done.stderr);

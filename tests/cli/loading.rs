@@ -2,6 +2,7 @@
 
 use std::io::Write;
 
+use highwater_tests::clock::now_ms;
 use highwater_tests::command::{DEADLINE, ERROR, USAGE, finish};
 use highwater_tests::node::TestNode;
 use highwater_tests::wait;
@@ -96,7 +97,7 @@ fn a_dry_run_shows_the_records_that_a_real_one_sends() {
     assert_eq!(shown["first_records"], json!([{ "timestamp": 1_793_491_200_000_i64, "key": "7", "value": value }]));
 
     assert!(broker.run(&command, "id,at\n7,01/02/2026\n").stderr.contains("is no time"));
-    broker.ok(&command, input);
+    broker.ok(&[&command[..], &["--yes"]].concat(), input);
     assert_eq!(sorted_lines(&broker, "%k %d %v\n"), [format!("7 1793491200000 {value}")]);
 }
 
@@ -171,6 +172,26 @@ fn a_load_says_what_its_topic_will_delete() {
         let stderr = load(&format!("{topic} {path}"), "");
         assert!(stderr.contains(warning) && stderr.is_empty() == warning.is_empty(), "{stderr}");
     }
+}
+
+/// A pipe of rows from 2020 ended with status 0, and retention deleted them.
+#[test]
+fn a_pipe_stops_before_a_record_that_is_too_old() {
+    let broker = with_topic();
+    let input = "{\"value\":\"new\"}\n{\"value\":\"old\",\"timestamp\":1600000000000}\n";
+    let stopped = broker.run(&["produce", "t", "--input", "json"], input);
+    assert_eq!(stopped.code, USAGE, "{}", stopped.stderr);
+    assert!(stopped.stderr.contains("produced 1 record") && stopped.stderr.contains("--yes"), "{}", stopped.stderr);
+    assert_eq!(sorted_lines(&broker, "%v\n"), ["new"]);
+
+    run(&broker, &format!("produce t --input json --yes --resume {}", resume_point(&stopped.stderr)), input);
+    assert_eq!(sorted_lines(&broker, "%v\n"), ["new", "old"]);
+
+    // The original deletes the old record as soon as its copy does.
+    run(&broker, "produce copy --input json --create", &broker.consumed(&["t"]));
+
+    run(&broker, "topic create brief -c retention.ms=1m", "");
+    run(&broker, "produce brief --input json", &json!({ "value": "v", "timestamp": now_ms() }).to_string());
 }
 
 #[test]

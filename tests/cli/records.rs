@@ -55,7 +55,7 @@ fn the_partitioner_decides_where_a_key_goes() {
 #[test]
 fn ranges_select_offsets_and_times() {
     let broker = TestNode::start(&[]);
-    broker.ok(&["topic", "create", "t"], "");
+    broker.ok(&["topic", "create", "t", "-c", "retention.ms=-1"], "");
     let mut input = String::new();
     for number in 0..10i64 {
         input += &format!("{}\n", json!({ "value": number.to_string(), "timestamp": NOVEMBER + number * 1000 }));
@@ -91,7 +91,7 @@ fn ranges_select_offsets_and_times() {
 #[test]
 fn records_are_copied_without_loss() {
     let broker = TestNode::start(&[]);
-    broker.ok(&["topic", "create", "a", "b", "c", "-p", "2"], "");
+    broker.ok(&["topic", "create", "a", "b", "c", "-p", "2", "-c", "retention.ms=-1"], "");
     let records = [
         json!({ "timestamp": NOVEMBER, "key": "k", "value": "ü\n", "headers": [{ "key": "h", "value": "1" }, { "key": "h", "value": null }] }),
         json!({ "timestamp": NOVEMBER + 1, "key": null, "value": null, "headers": [] }),
@@ -354,7 +354,7 @@ fn consume_reads_partitions_that_are_added_later() {
 #[test]
 fn a_span_of_time_has_exactly_its_records() {
     let broker = TestNode::start(&[]);
-    broker.ok(&["topic", "create", "t"], "");
+    broker.ok(&["topic", "create", "t", "-c", "retention.ms=-1"], "");
     let record =
         |second: i64| json!({ "value": second.to_string(), "timestamp": NOVEMBER + second * 1000 }).to_string();
     broker.ok(&["produce", "t", "--input", "json"], [5, 1, 7, 2, 6, 3].map(record).concat());

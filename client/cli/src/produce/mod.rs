@@ -136,7 +136,7 @@ pub struct ProduceArguments {
     /// Skip the records that a failed run has written; its message names the point.
     #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
     resume: Option<ResumePoint>,
-    /// Send a file whose records the topic would not all keep, without a prompt. A script needs this for such a file.
+    /// Send records that the topic would not keep, without a prompt. A script or a pipe needs this for such records.
     #[arg(short, long)]
     yes: bool,
     /// Omit the summary.
@@ -475,13 +475,13 @@ impl RecordSender<'_> {
                 if let Some(delaying) = &mut self.delaying {
                     delaying.check(&record.topic).await?;
                 }
-                self.checks.watch(&record).await;
                 if let Some(encoders) = &mut self.encoders {
                     encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
                 }
             }
             let mut delivery = None;
             if !self.earlier.has_written(&record) {
+                self.check_age(&record, &source, &name).await?;
                 delivery = Some(self.producer.enqueue(record.into_record()).await.map_err(Box::new));
             }
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {
@@ -489,6 +489,24 @@ impl RecordSender<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Fails at a record that retention would delete at once. It cannot prompt, because standard input may have the records.
+    async fn check_age(&mut self, record: &CliRecord, source: &Source, name: &RecordName) -> Result<(), Failure> {
+        if record.topic.is_empty() {
+            return Ok(());
+        }
+        let Some(retention_ms) = self.checks.watch(record).await else { return Ok(()) };
+        if self.arguments.yes {
+            return Ok(());
+        }
+        // Retention deletes whole segments, so most topics have records that are overdue. Their copy loses nothing.
+        if let Some(topics) = &self.topics
+            && topics.is_copy_with_retention(&record.topic, source, retention_ms).await
+        {
+            return Ok(());
+        }
+        Err(Failure::Usage(format!("stopped before {name}: raise the retention, or add --yes to send such records")))
     }
 }
 

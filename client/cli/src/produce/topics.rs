@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigResource, NewTopic};
 use highwater_client::{Error, ErrorCode};
+use highwater_common::cleanup::Cleanup;
 use highwater_common::record::CliRecord;
 use highwater_common::wording;
 use tokio::time::Instant;
@@ -72,6 +73,16 @@ impl KnownTopics {
             }
         }
         Ok(())
+    }
+
+    /// Whether this command has created `topic` as a copy of a topic that keeps its records for at most `retention_ms`.
+    pub(super) async fn is_copy_with_retention(&self, topic: &str, source: &Source, retention_ms: i64) -> bool {
+        if !source.is_copied || !self.known.get(topic).is_some_and(|known| known.is_new) {
+            return false;
+        }
+        let original = ConfigResource::Topic(source.topic.to_string());
+        let Ok(settings) = self.source.describe_configs(&original, None, false).await else { return false };
+        Cleanup::of(&settings).retention_ms.is_some_and(|ms| ms <= retention_ms)
     }
 
     async fn find_or_create(&self, topic: &str, needed: i32, source: &Source) -> Result<KnownTopic, Failure> {

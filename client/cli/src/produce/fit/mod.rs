@@ -86,17 +86,22 @@ impl<'a> TopicChecks<'a> {
         warnings
     }
 
-    /// Warns at the first record that has expired when it is sent, unless the check has. A pipe had none.
-    pub(super) async fn watch(&mut self, record: &CliRecord) {
+    /// Warns at the first record that is too old when it is sent, unless the check has. A pipe had none.
+    ///
+    /// With the warning, it returns the topic's `retention.ms`.
+    pub(super) async fn watch(&mut self, record: &CliRecord) -> Option<i64> {
         // The producer reports a missing topic.
         if record.timestamp.is_none() || self.look_up(&record.topic).await.is_err() {
-            return;
+            return None;
         }
-        let Some(Some(Target { rules, losses })) = self.topics.get_mut(&record.topic) else { return };
-        if losses.expired == 0 && rules.expires_soon(record, now_ms()) {
-            losses.expired = 1;
-            confirm::warn(&[losses::expiry_warning(&record.topic, rules, "records of this input")]);
+        let Target { rules, losses } = self.topics.get_mut(&record.topic)?.as_mut()?;
+        if losses.expired > 0 || !rules.is_too_old(record, now_ms()) {
+            return None;
         }
+
+        losses.expired = 1;
+        confirm::warn(&[losses::expiry_warning(&record.topic, rules, "records of this input")]);
+        rules.cleanup.retention_ms
     }
 
     /// Asks once for each topic.

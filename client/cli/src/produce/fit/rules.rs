@@ -79,6 +79,12 @@ impl TopicRules {
         self.cleanup.retention_ms.is_some_and(|ms| self.timestamp(record, now_ms).saturating_add(ms) < now_ms + SOON_MS)
     }
 
+    /// Whether a record expires soon because of its age. A topic that keeps all records only for minutes takes a new one.
+    pub(super) fn is_too_old(&self, record: &CliRecord, now_ms: i64) -> bool {
+        let Some(retention_ms) = self.cleanup.retention_ms else { return false };
+        self.timestamp(record, now_ms).saturating_add(retention_ms) < now_ms + SOON_MS.min(retention_ms / 2)
+    }
+
     fn timestamp(&self, record: &CliRecord, now_ms: i64) -> i64 {
         record.timestamp.filter(|timestamp| *timestamp >= 0 && !self.has_append_time).unwrap_or(now_ms)
     }
