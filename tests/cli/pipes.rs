@@ -1,10 +1,13 @@
 //! `consume --group` and `consume --share` in front of a program that reads slowly, fails, or never reads.
 
 use std::io::Read as _;
-use std::process::Child;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::process::{Child, Command};
 
 use highwater_tests::command::{DEADLINE, OK, exit_code, finish};
 use highwater_tests::node::TestNode;
+use highwater_tests::programs::binary;
 use highwater_tests::wait;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, kill_process};
@@ -72,6 +75,28 @@ fn records_in_the_pipe_of_a_failed_program_stay_in_the_group() {
         }
         assert_eq!(rest(&broker, member), jobs(9..100), "{member}");
         assert_eq!(rest(&broker, member), "", "{member}");
+    }
+}
+
+/// Node.js gives a child a Unix socket in place of a pipe. Records counted as done once they were written to it.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux, which reports the send queue of a Unix socket")]
+fn records_in_the_socket_of_a_failed_program_stay_in_the_group() {
+    let broker = broker_with(&jobs(0..100));
+    for member in MEMBERS {
+        // The first reader takes all that it gets, and the second one nothing.
+        for (end, count) in [("-n 10", 10), ("-e", 0)] {
+            let (mut reader, writer) = UnixStream::pair().expect("a socket pair");
+            let arguments = format!("consume jobs --output lines {member} {end} -b {}", broker.bootstrap());
+            let spawned = Command::new(binary()).args(arguments.split(' ')).stdout(OwnedFd::from(writer)).spawn();
+            let mut child = spawned.expect("the binary starts");
+
+            wait::until("the socket has records", DEADLINE, || ioctl_fionread(&reader).expect("counts") > 0);
+            reader.read_exact(&mut vec![0; count * JOB_BYTES]).expect("the jobs arrive");
+            drop(reader);
+            assert_eq!(exit_code(&mut child), OK);
+        }
+        assert_eq!(rest(&broker, member), jobs(10..100), "{member}");
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::os::fd::AsFd;
 
+pub(crate) use super::send_queue::SendQueue;
+
 /// Pacing algorithms such as BBR throttle the loopback interface. If no other is available, the default stays.
 pub(crate) fn avoid_pacing(socket: impl AsFd) {
     let _chosen = ["reno", "cubic"].iter().any(|name| rustix::net::sockopt::set_tcp_congestion(&socket, name).is_ok());

@@ -6,5 +6,7 @@ mod calls;
 #[cfg(any(not(target_os = "linux"), feature = "posix"))]
 #[path = "posix.rs"]
 mod calls;
+#[cfg(all(target_os = "linux", not(feature = "posix")))]
+mod send_queue;
 
 pub(crate) use calls::*;

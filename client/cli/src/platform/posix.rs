@@ -3,6 +3,19 @@
 use std::os::fd::AsFd;
 use std::process::Command;
 
+/// Other systems do not report the send queue of a Unix socket.
+pub(crate) enum SendQueue {}
+
+impl SendQueue {
+    pub(crate) fn of(_: impl AsFd) -> Option<Self> {
+        None
+    }
+
+    pub(crate) fn memory_bytes(&self) -> std::io::Result<u64> {
+        match *self {}
+    }
+}
+
 pub(crate) fn avoid_pacing(_: impl AsFd) {}
 
 /// No safe function reads how a signal is handled. But a child inherits that it is ignored, and then survives it.
