@@ -86,6 +86,21 @@ fn a_group_is_reset_to_an_offset_in_the_log() {
     assert_eq!(broker.ok(&["group", "lag", "readers", "--json"], "").objects()[0]["offset"], json!(3));
 }
 
+/// A member skipped deleted records, and exited with 0.
+#[test]
+fn a_member_prints_the_rest_and_fails_after_deleted_records() {
+    let broker = TestNode::start(&[("group.initial.rebalance.delay.ms", "0")]);
+    broker.ok(&["produce", "t", "--create"], "a\nb\nc\n");
+    for (group, start, rest) in [("some", "2", "c"), ("all", "3", "")] {
+        broker.ok(&["group", "reset", group, "-t", "t", "--to", "start", "--yes"], "");
+        broker.ok(&["topic", "trim", "t", "--offset", start, "--yes"], "");
+        let done = broker.run(&["consume", "t", "-g", group, "-e", "-f", "%v"], "");
+        assert_eq!((done.code, done.text()), (ERROR, rest), "{}", done.stderr);
+        assert!(done.stderr.contains("records may be missing"), "{}", done.stderr);
+        assert_eq!(broker.consumed(&["t", "-g", group]), "", "the group is past the gap");
+    }
+}
+
 /// `--group` and `--exit` excluded each other.
 #[test]
 fn a_member_with_exit_reads_the_existing_records() {

@@ -214,6 +214,22 @@ fn records_without_acknowledgement_arrive() {
     assert_eq!(broker.consumed(&["t", "-o", "20000"]), "", "none is duplicated");
 }
 
+/// Readers began at the first remaining record without a word, and exited with 0.
+#[test]
+fn a_reader_fails_at_a_deleted_offset() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["topic", "create", "t", "-p", "2"], "");
+    broker.ok(&["produce", "t", "-p", "1"], "a\nb\nc\n");
+    broker.ok(&["topic", "trim", "t", "-p", "1", "--offset", "2", "--yes"], "");
+    for command in ["consume t -o 1 -e", "consume t -o 0:3", "consume t -o 1 --share workers -e"] {
+        let message = broker.fails(ERROR, &command.split(' ').collect::<Vec<_>>());
+        assert!(message.contains("t-1 was deleted, and the partition now begins at offset 2"), "{message}");
+    }
+    for range in ["2", "start", "-10", ":3"] {
+        assert_eq!(broker.consumed(&["t", "-o", range, "-f", "%v"]), "c", "{range}");
+    }
+}
+
 /// If a partition ended before the range began, later records were printed from its end on.
 #[test]
 fn records_before_a_range_are_not_printed() {
@@ -224,7 +240,7 @@ fn records_before_a_range_are_not_printed() {
     let mut child = broker.spawn(&["consume", "t", "-o", "5:8", "-f", "%v"]);
     let mut messages = BufReader::new(child.stderr.take().expect("piped")).lines();
     let message = messages.next().expect("a message about the other partition").expect("text");
-    assert!(message.contains("t-1") && message.contains("continuing at 0"), "{message}");
+    assert!(message.contains("t-1 ends at offset 0, before 5"), "{message}");
     broker.ok(&["produce", "t", "-p", "1"], lines(10));
     let out = collect(child.stdout.take());
     assert_eq!(exit_code(&mut child), OK);

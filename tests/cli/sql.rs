@@ -109,6 +109,8 @@ fn the_doubts_of_a_table_are_repeated() {
 
     produce("{}\n{\"a\":\"x\"}\n");
     broker.ok(&["topic", "trim", "t", "--offset", "2", "--yes"], "");
+    let message = broker.fails(ERROR, &["sql", "t", "--from", "1", "--print"]);
+    assert!(message.contains("now begins at offset 2"), "{message}");
     broker.ok(&["archive", "t", "--to", lake, "-e", "--column", "b:long", "--accept-loss"], "");
     fs::write(format!("{lake}/metadata/00000-a.metadata.json"), "{}").expect("writes");
     let (done, _) = sql(&broker, &["t", "--archive", lake, "--print"]);

@@ -112,7 +112,7 @@ fn trim_moves_the_log_start_and_needs_confirmation() {
     let done = broker.ok(&["topic", "trim", "t", "-p", "1", "--offset", "3", "--yes", "--json"], "");
     assert_eq!(done.objects(), [json!({ "topic": "t", "partition": 1, "log_start_offset": 3 })]);
     assert_eq!(starts(), [(0, 5), (3, 5)]);
-    assert_eq!(broker.consumed(&["t", "-p", "1", "-f", "%v", "-o", "0"]), "34");
+    assert_eq!(broker.consumed(&["t", "-p", "1", "-f", "%v"]), "34");
     broker.ok(&["topic", "trim", "t", "--offset", "-1", "--yes"], "");
     assert_eq!(starts(), [(4, 5), (4, 5)]);
     broker.ok(&["topic", "trim", "t", "--offset", "@-1h", "-p", "0", "--yes"], "");

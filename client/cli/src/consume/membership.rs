@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::outlet::Outlet;
 use super::stop::Stop;
-use super::{ConsumeArguments, Limits, Printer, warn_of_open_transaction};
+use super::{ConsumeArguments, Gaps, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::output;
 
@@ -89,17 +89,16 @@ pub(super) async fn run(
         ends: BTreeMap::new(),
         unassigned_since: Instant::now(),
     });
-    let mut reader = GroupReader { printer, limits, stop, backlog, outlet: Outlet::new() };
+    let mut reader = GroupReader { printer, limits, stop, backlog, outlet: Outlet::new(), gaps: Gaps::default() };
     let read = reader.read(&mut consumer).await;
     let drained = reader.drain(&consumer).await;
 
     // Records that were not printed or not taken are not committed, so that the group reads them again.
-    let GroupReader { printer, limits, mut stop, outlet, .. } = reader;
+    let GroupReader { printer, limits, mut stop, outlet, gaps, .. } = reader;
     let left = if read.is_ok() && outlet.is_empty() { consumer.close().await } else { consumer.leave().await };
     outlet.close(&mut stop).await;
     warn_if_lost(left)?;
-    read?;
-    drained?;
+    gaps.check(read.and(drained))?;
 
     if arguments.requires_all_records() && limits.records > 0 && limits.is_time_over() {
         return Err(limits.missing_records(&printer));
@@ -175,6 +174,7 @@ struct GroupReader {
     /// With `--exit`, the records to read before it ends.
     backlog: Option<Backlog>,
     outlet: Outlet<Receipt>,
+    gaps: Gaps,
 }
 
 /// What to commit once the next program has taken a record.
@@ -252,7 +252,7 @@ impl GroupReader {
     async fn read(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         while self.limits.records > 0 {
             if self.outlet.is_written() {
-                self.poll(consumer).await?;
+                self.poll(consumer, POLL_INTERVAL).await?;
             }
             if !self.outlet.is_written() {
                 self.outlet.write().await?;
@@ -270,15 +270,17 @@ impl GroupReader {
             if let Some(backlog) = &mut self.backlog
                 && backlog.is_read(consumer).await?
             {
-                break;
+                // A partition may have reached its end through a gap, which only the next poll reports.
+                return self.poll(consumer, Duration::ZERO).await;
             }
         }
         Ok(())
     }
 
     /// Adds the next records to the outlet.
-    async fn poll(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
+    async fn poll(&mut self, consumer: &mut Consumer, max_wait: Duration) -> Result<(), Failure> {
         let (max_records, wait) = self.limits.next_poll();
+        let wait = wait.min(max_wait);
         let polled = if self.outlet.is_empty() {
             consumer.poll(max_records, wait).await
         } else {
@@ -294,7 +296,7 @@ impl GroupReader {
             }
             // The member stays in its group. If it starts over in a new topic, old receipts must not count there.
             Err(error) => {
-                eprintln!("highwater: {error}");
+                self.gaps.report(&error);
                 self.drain(consumer).await
             }
         }

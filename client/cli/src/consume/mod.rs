@@ -11,7 +11,7 @@ mod stop;
 
 use std::time::Duration;
 
-use highwater_client::Isolation;
+use highwater_client::{Error, ErrorCode, Isolation};
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{OffsetRange, Position};
 use highwater_common::{units, wording};
@@ -35,7 +35,7 @@ const EXAMPLES: &str = "\
 Examples:
   # Print all records, and wait for more
   highwater consume orders
-  # Print the last 10 records of each partition
+  # Print the records at the last 10 offsets of each partition; transaction markers take offsets too
   highwater consume orders -o -10 -e
   # Print the records of one hour
   highwater consume orders -o @-2h:-1h
@@ -176,6 +176,32 @@ fn warn_of_open_transaction(topic: &str, partition: i32, offset: i64) {
         "highwater: {topic}-{partition} has an open transaction at offset {offset}; stopping there. \
          See `highwater txn list --topic {topic}`"
     );
+}
+
+/// Remembers whether the log has lost a consumer's position, so that the consumer had to continue elsewhere.
+#[derive(Default)]
+struct Gaps {
+    first: Option<String>,
+}
+
+impl Gaps {
+    /// Prints an error that the consumer recovers from, and notes it if it reports a gap.
+    fn report(&mut self, error: &Error) {
+        eprintln!("highwater: {error}");
+        if error.code() == Some(ErrorCode::OffsetOutOfRange) {
+            self.first.get_or_insert_with(|| error.to_string());
+        }
+    }
+
+    /// Returns the result of reading, or a failure in place of a success if there was a gap.
+    fn check(&self, read: Result<(), Failure>) -> Result<(), Failure> {
+        match (&self.first, read) {
+            (Some(gap), Ok(()) | Err(Failure::OutputClosed)) => {
+                Err(Failure::Error(format!("records may be missing from the output: {gap}")))
+            }
+            (_, read) => read,
+        }
+    }
 }
 
 /// What all ways of reading stop at.

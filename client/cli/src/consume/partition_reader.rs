@@ -11,7 +11,7 @@ use highwater_common::wording;
 use tokio::time::Instant;
 
 use super::ranges::{Filter, Selection, select};
-use super::{ConsumeArguments, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
+use super::{ConsumeArguments, Gaps, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::{now_ms, output};
 
@@ -42,7 +42,8 @@ pub(super) async fn run(
     if reader.limits.records > 0 && !reader.is_at_end() {
         let filled = selection.ranges.iter().filter(|range| !range.is_empty());
         let begin = filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect();
-        reader.read(begin).await?;
+        let read = reader.read(begin).await;
+        reader.gaps.check(read)?;
     }
 
     if arguments.requires_all_records() && reader.limits.records > 0 && !reader.is_at_end() {
@@ -70,6 +71,7 @@ struct PartitionReader<'a> {
     printer: Printer,
     limits: Limits,
     filter: Filter,
+    gaps: Gaps,
     /// The partitions that are still read, and the offset at which each ends, or [`NO_END`].
     ends: BTreeMap<String, BTreeMap<i32, i64>>,
     /// A future time at which the range ends. Until then no partition has an end.
@@ -105,6 +107,7 @@ impl<'a> PartitionReader<'a> {
             printer,
             limits: Limits::new(arguments, deadline),
             filter: Filter::new(arguments.range()),
+            gaps: Gaps::default(),
             ends,
             end_time: if let Some(Position::Time(time)) = end { Some(time) } else { None },
             partition_counts: if reads_new_partitions { selection.partition_counts.clone() } else { BTreeMap::new() },
@@ -133,7 +136,8 @@ impl<'a> PartitionReader<'a> {
                 Ok(records) => self.print(&mut consumer, records).await?,
                 // Perhaps one of the topics was deleted.
                 Err(error) if is_unknown_topic(&error) => self.next_topic_check = Instant::now(),
-                Err(error) => warn_if_transient(error)?,
+                Err(error) if is_transient(&error) => self.gaps.report(&error),
+                Err(error) => return Err(error.into()),
             }
 
             if self.last_position_check.elapsed() >= POLL_INTERVAL {
@@ -161,6 +165,14 @@ impl<'a> PartitionReader<'a> {
             if output::is_closed() {
                 return Err(Failure::OutputClosed);
             }
+        }
+
+        // A partition may have reached its end through a gap, which only the next poll reports.
+        if self.is_at_end()
+            && let Err(error) = consumer.poll(1, Duration::ZERO).await
+            && error.code() == Some(ErrorCode::OffsetOutOfRange)
+        {
+            self.gaps.report(&error);
         }
         Ok(())
     }
@@ -237,9 +249,13 @@ impl<'a> PartitionReader<'a> {
 
         let deadline = Instant::now() + LEADER_CHECK_TIMEOUT;
         let lookups = self.leaderless.iter().map(async |(topic, partition)| {
-            let resolved = tokio::time::timeout_at(deadline, resolve(&admin, topic, &[*partition], [begin])).await;
-            let [offset] = resolved.ok()?.ok()?.pop()?.ok()?;
-            Some((topic.clone(), *partition, offset))
+            let positions = [begin, Position::Latest];
+            let resolved = tokio::time::timeout_at(deadline, resolve(&admin, topic, &[*partition], positions)).await;
+            let [offset, latest] = resolved.ok()?.ok()?.pop()?.ok()?;
+
+            // If the named offset is deleted, the consumer reports the gap.
+            let offset = if let Position::Offset(named) = begin { named } else { offset };
+            Some((topic.clone(), *partition, offset.min(latest)))
         });
         let found: Vec<PartitionOffset> = join_all(lookups).await.into_iter().flatten().collect();
 
@@ -323,12 +339,7 @@ fn is_unknown_topic(error: &Error) -> bool {
     matches!(error.code(), Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId))
 }
 
-/// Reports an error that the consumer recovers from, and returns any other.
-fn warn_if_transient(error: Error) -> Result<(), Failure> {
-    let is_transient = error.code() == Some(ErrorCode::OffsetOutOfRange);
-    if is_transient || error.is_retriable() && error.code().is_none() {
-        eprintln!("highwater: {error}");
-        return Ok(());
-    }
-    Err(error.into())
+/// Whether the consumer recovers from the error.
+fn is_transient(error: &Error) -> bool {
+    error.code().map_or_else(|| error.is_retriable(), |code| code == ErrorCode::OffsetOutOfRange)
 }

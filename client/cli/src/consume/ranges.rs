@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use highwater_client::admin::Operation;
 use highwater_client::{Client, ConsumerRecord, Isolation};
-use highwater_common::position::{OffsetRange, Position, resolve};
+use highwater_common::position::{OffsetRange, Position, check_not_deleted, resolve};
 use regex::Regex;
 
 use super::{ConsumeArguments, warn_of_open_transaction};
@@ -114,6 +114,8 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
                     continue;
                 }
             };
+            check_not_deleted(arguments.range().begin, begin, &topic, *partition, "--offset")
+                .map_err(Failure::Error)?;
 
             let has_fixed_end = end.is_some_and(|end| !is_future(end));
             let is_cut_short = !matches!(end, Some(Position::Offset(offset)) if offset <= latest);
@@ -123,11 +125,15 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
                 (false, true) => Some(latest),
                 (false, false) => None,
             };
+            let is_empty = end.is_some_and(|end| end <= begin);
             if end == Some(latest) && is_cut_short && high_watermark.is_some_and(|[high]| high > latest) {
                 warn_of_open_transaction(&topic, *partition, latest);
-            } else if begin > latest && end.is_some_and(|end| end <= begin) {
+            } else if begin > latest {
                 eprintln!("highwater: {topic}-{partition} ends at offset {latest}, before {begin}");
             }
+
+            // An offset after the end is out of range, as a deleted one is. The filter drops the records before it.
+            let begin = if is_empty { begin } else { begin.min(latest) };
             selection.ranges.push(PartitionRange { topic: topic.clone(), partition: *partition, begin, end });
         }
         selection.partition_counts.insert(topic, described.partitions.len());

@@ -8,7 +8,7 @@ use highwater_archive::rows::Format;
 use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
 use highwater_archive::{Error, RetryPolicy};
 use highwater_bucket::s3::Keys;
-use highwater_common::position::{Position, resolve};
+use highwater_common::position::{Position, check_not_deleted, resolve};
 use highwater_common::units::human_size;
 use highwater_common::wording::count;
 use highwater_iceberg::{Offsets, Table};
@@ -272,6 +272,7 @@ async fn offsets_at(source: &Source, partitions: usize, from: Position) -> Resul
     let mut offsets = Offsets::default();
     for (partition, resolved) in partitions.into_iter().zip(resolved) {
         let [offset, end] = resolved?;
+        check_not_deleted(from, offset, &source.topic, partition, "--from").map_err(Failure::Error)?;
         offsets.next.insert(partition, (offset.min(end), -1).into());
     }
     Ok(offsets)

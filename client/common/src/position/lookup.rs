@@ -7,7 +7,8 @@ use super::Position;
 use crate::partitions::Partitions;
 
 /// Returns the offsets of `positions` in each partition. A partition without a leader is an error of its own. Only [`Position::Offset`] may lie
-/// after the end of the log: a range may wait for records there.
+/// after the end of the log: a range may wait for records there. A deleted offset becomes the start of the log, which a
+/// reader must reject with [`check_not_deleted`].
 pub async fn resolve<const N: usize>(
     admin: &Admin,
     topic: &str,
@@ -34,6 +35,24 @@ pub async fn resolve<const N: usize>(
         resolved.push(offsets.map(|offsets| resolve_in_partition(positions, offsets)));
     }
     Ok(resolved)
+}
+
+/// Fails if a reader has named an offset that is deleted. `resolved` is what [`resolve`] has returned for `begin` in this
+/// partition, and `flag` is the flag that has named it.
+pub fn check_not_deleted(
+    begin: Position,
+    resolved: i64,
+    topic: &str,
+    partition: i32,
+    flag: &str,
+) -> Result<(), String> {
+    match begin {
+        Position::Offset(offset) if offset < resolved => Err(format!(
+            "offset {offset} of {topic}-{partition} was deleted, and the partition now begins at offset {resolved}: \
+             name a later offset, or read all remaining records with `{flag} start`"
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// `listed` has the log's start, its end, and an offset for each position.

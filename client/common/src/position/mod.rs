@@ -10,7 +10,7 @@ mod lookup;
 use std::ops::Range;
 
 pub use command_line::{OffsetRange, instant};
-pub use lookup::{reset_offsets, resolve};
+pub use lookup::{check_not_deleted, reset_offsets, resolve};
 
 /// An offset of a partition: by number, relative to an end of the log, or by time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
