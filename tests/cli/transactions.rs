@@ -87,7 +87,7 @@ async fn a_copy_of_a_topic_has_only_committed_records() {
 
     // Positions count back from the open transaction, and markers take offsets.
     let cases = [("-e", "paid"), ("-e -o -2", "paid"), ("-e -o end", ""), ("-o @-1h:end", "paid"), ("-e -g g", "paid")];
-    for (options, printed) in cases {
+    for (options, printed) in cases.into_iter().chain([("-e --share s", "paid"), ("-e --share s", "")]) {
         let command = format!("consume orders -f %v {options}");
         let done = broker.ok(&command.split(' ').collect::<Vec<_>>(), "");
         assert_eq!(done.text(), printed, "{options}");

@@ -366,6 +366,23 @@ fn write_archive_of_level_7() {
     pack(dir.path(), "level-7");
 }
 
+/// Before an upgrade was finished, `consume --share` created groups that got aborted records.
+#[test]
+fn a_share_group_that_consume_creates_below_level_17_reads_committed_records() {
+    let dir = unpacked("level-7");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let process = start_with_bucket(dir.path(), "data");
+    run(&process, &["topic", "create", "new-jobs"]);
+    produce_lines(&process, "new-jobs", "a\n");
+    run(&process, &["group", "alter", "chosen", "--set", "share.isolation.level=read_uncommitted"]);
+
+    for (group, level) in [("fresh", "read_committed"), ("chosen", "read_uncommitted")] {
+        run(&process, &["consume", "new-jobs", "--share", group, "-n", "1"]);
+        let settings = run(&process, &["group", "config", group]);
+        assert!(settings.contains(level), "{settings}");
+    }
+}
+
 #[test]
 fn tiering_begins_once_the_upgrade_from_level_7_is_finished() {
     let dir = unpacked("level-7");

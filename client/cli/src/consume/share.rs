@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use highwater_client::admin::{Admin, Operation};
-use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord};
-use highwater_common::position::{OffsetRange, Position, reset_offsets};
+use highwater_client::admin::{Admin, ConfigChange, FORMATS, Operation, ShareGroupOffset};
+use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord, StartFrom};
+use highwater_common::position::{OffsetRange, Position, check_not_deleted, reset_offsets};
 use highwater_common::subscription;
 use tokio::time::Instant;
 
 use super::outlet::Outlet;
 use super::stop::Stop;
-use super::{ConsumeArguments, Limits, Printer};
+use super::{ConsumeArguments, Limits, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
 use crate::{acl, output};
@@ -19,6 +19,8 @@ use crate::{acl, output};
 const START_SETTING: &str = "share.auto.offset.reset";
 /// The setting that says whether a group gets the records of aborted transactions.
 const ISOLATION_SETTING: &str = "share.isolation.level";
+/// From this feature level on, the cluster gives our defaults to a group that our client creates.
+const OWN_DEFAULTS_LEVEL: i16 = 17;
 /// How long `--exit` waits for records while the lag is not known.
 const UNKNOWN_LAG_WAIT: Duration = Duration::from_secs(5);
 /// The shortest and the longest time between two renewals of locks. Each also reports the records that were taken.
@@ -53,11 +55,12 @@ pub(super) async fn run(
         builder = builder.topic(topic);
     }
     let builder = arguments.connect.share_consumer(builder)?;
+    isolate_new_group(&admin, group).await?;
     begin_new_topics(&admin, group, &topics, start).await?;
     let stop = Stop::new()?;
     let consumer = builder.build().await?;
     let mut worker = Worker { consumer, printer, limits, stop, outlet: Outlet::new() };
-    let backlog = arguments.exit.then_some(ShareBacklog { admin: &admin, group, topics: &topics });
+    let backlog = arguments.exit.then_some(ShareBacklog { client, group, topics: &topics });
     let worked = worker.work(backlog).await;
 
     let Worker { mut consumer, printer, limits, mut stop, outlet } = worker;
@@ -110,8 +113,7 @@ async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
 /// Fails unless the group has the isolation that the arguments ask for. All its members have the same.
 async fn check_isolation(admin: &Admin, group: &str, requested: Isolation) -> Result<(), Failure> {
     let settings = admin.describe_group_configs(group).await?;
-    let described = admin.describe_group(group).await;
-    let is_new = described.is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound));
+    let is_new = is_new_group(admin, group).await;
 
     // A group that this command creates gets our default, which a listing shows only once the group exists.
     let setting = settings.iter().find(|entry| entry.name == ISOLATION_SETTING);
@@ -132,6 +134,28 @@ async fn check_isolation(admin: &Admin, group: &str, requested: Isolation) -> Re
     )))
 }
 
+async fn is_new_group(admin: &Admin, group: &str) -> bool {
+    let described = admin.describe_group(group).await;
+    described.is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound))
+}
+
+/// Makes a group that does not exist yet leave out aborted records, if the cluster would not do that by default.
+async fn isolate_new_group(admin: &Admin, group: &str) -> Result<(), Failure> {
+    let features = admin.describe_features().await?;
+    let has_own_defaults = features.get(FORMATS).is_some_and(|feature| feature.level >= OWN_DEFAULTS_LEVEL);
+    if has_own_defaults || !is_new_group(admin, group).await || has_own_setting(admin, group, ISOLATION_SETTING).await {
+        return Ok(());
+    }
+
+    let change = ConfigChange::Set(ISOLATION_SETTING.to_owned(), "read_committed".to_owned());
+    admin.alter_group_configs(group, &[change], false).await.map_err(|error| {
+        Failure::from(error).about(format!(
+            "on this cluster, the new group {group} would get aborted records unless this command sets \
+             {ISOLATION_SETTING}=read_committed"
+        ))
+    })
+}
+
 /// Sets where the group begins in the topics that it has not read yet: at `start`, or else as its own setting says, or else
 /// at the first record, as every other `consume` does.
 async fn begin_new_topics(
@@ -147,13 +171,18 @@ async fn begin_new_topics(
         }
         return Ok(());
     }
-    if start.is_none() && has_own_start(admin, group).await {
+    // A worker that may not see the settings begins at the first record, which skips nothing.
+    if start.is_none() && has_own_setting(admin, group, START_SETTING).await {
         return Ok(());
     }
 
+    let begin = start.unwrap_or(Position::Earliest);
     let mut offsets = Vec::new();
     for topic in &new {
-        offsets.extend(reset_offsets(admin, topic, None, start.unwrap_or(Position::Earliest)).await?);
+        for commit in reset_offsets(admin, topic, None, begin).await? {
+            check_not_deleted(begin, commit.offset, topic, commit.partition, "--offset").map_err(Failure::Error)?;
+            offsets.push(commit);
+        }
     }
     match admin.alter_share_group_offsets(group, &offsets).await {
         Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => {}
@@ -187,37 +216,83 @@ async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec
     Ok(new)
 }
 
-/// Whether the group has a setting for where to begin. A worker that may not see the settings assumes none: beginning at
-/// the first record skips nothing.
-async fn has_own_start(admin: &Admin, group: &str) -> bool {
+/// Whether a setting is set for the group. A worker that may not see the settings assumes that it is not.
+async fn has_own_setting(admin: &Admin, group: &str, name: &str) -> bool {
     let settings = admin.describe_group_configs(group).await.unwrap_or_default();
-    settings.iter().any(|entry| entry.name == START_SETTING && SettingSource::of(entry) == SettingSource::Group)
+    settings.iter().any(|entry| entry.name == name && SettingSource::of(entry) == SettingSource::Group)
 }
 
 /// With `--exit`, the records that the group has not finished.
 struct ShareBacklog<'a> {
-    admin: &'a Admin,
+    client: &'a Client,
     group: &'a str,
     topics: &'a [String],
 }
 
 impl ShareBacklog<'_> {
-    async fn is_empty(&self, idle: Duration) -> Result<bool, Failure> {
-        let offsets = self.admin.share_group_offsets(self.group).await?;
-        let has_waited = idle >= UNKNOWN_LAG_WAIT;
-        for topic in self.topics {
-            let lags: Vec<_> =
-                offsets.iter().filter(|offset| offset.topic == *topic).map(|offset| offset.lag).collect();
-            let has_lag = lags.iter().flatten().any(|lag| *lag != 0);
-            let is_unknown = lags.is_empty() || lags.contains(&None);
-            if has_lag || (is_unknown && !has_waited) {
-                return Ok(false);
-            }
+    /// Whether all records are finished, apart from those behind an open transaction. If so, it names the transactions.
+    async fn is_done(&self, idle: Duration) -> Result<bool, Failure> {
+        let admin = self.client.admin();
+        let mut queues = admin.share_group_offsets(self.group).await?;
+        queues.retain(|queue| self.topics.contains(&queue.topic));
+        let is_listed = |topic: &String| queues.iter().any(|queue| queue.topic == *topic);
+        let is_known = self.topics.iter().all(is_listed) && queues.iter().all(|queue| queue.lag.is_some());
+        if !is_known && idle < UNKNOWN_LAG_WAIT {
+            return Ok(false);
         }
 
         // The records of a worker that has crashed are no lag while they back off.
-        let depths = self.admin.queue_depths(self.group).await?;
-        Ok(depths.iter().all(|((topic, _), depth)| !self.topics.contains(topic) || depth.unwrap_or(0) == 0))
+        let depths = admin.queue_depths(self.group).await?;
+        let mut blocked = Vec::new();
+        for queue in &queues {
+            let lag = queue.lag.unwrap_or(0);
+            let depth = depths.get(&(queue.topic.clone(), queue.partition)).copied().flatten().unwrap_or(0);
+            if lag == 0 && depth == 0 {
+                continue;
+            }
+
+            let Some(offset) = self.blocking_transaction(queue).await else { return Ok(false) };
+            // New records also raise the depth above the earlier lag.
+            if depth > lag && self.has_waiting_records(queue).await {
+                return Ok(false);
+            }
+            blocked.push((queue, offset));
+        }
+
+        if !blocked.is_empty() && self.reads_uncommitted().await {
+            return Ok(false);
+        }
+        for (queue, offset) in blocked {
+            warn_of_open_transaction(&queue.topic, queue.partition, offset);
+        }
+        Ok(true)
+    }
+
+    /// Returns the first offset of an open transaction, if the queue has come to it and the partition's leader answers.
+    async fn blocking_transaction(&self, queue: &ShareGroupOffset) -> Option<i64> {
+        let start = queue.start?;
+        let query = [(queue.topic.clone(), queue.partition, StartFrom::Latest)];
+
+        // In this order, only an open transaction puts the last stable offset below the high watermark.
+        let high_watermark = self.client.admin().list_offsets(&query).await.ok()?.pop()?.offset;
+        let committed = self.client.admin().isolation(Isolation::ReadCommitted);
+        let stable = committed.list_offsets(&query).await.ok()?.pop()?.offset;
+        (stable <= start && stable < high_watermark).then_some(stable)
+    }
+
+    /// Whether the queue may have records that are backing off or delayed.
+    async fn has_waiting_records(&self, queue: &ShareGroupOffset) -> bool {
+        match self.client.admin().delayed_records(self.group).await {
+            Ok(delayed) => delayed.contains_key(&(queue.topic.clone(), queue.partition)),
+            Err(_) => true,
+        }
+    }
+
+    /// Whether the group gets the records of open transactions. A worker that may not see the settings assumes not.
+    async fn reads_uncommitted(&self) -> bool {
+        let settings = self.client.admin().describe_group_configs(self.group).await.unwrap_or_default();
+        let setting = settings.iter().find(|entry| entry.name == ISOLATION_SETTING);
+        setting.is_some_and(|entry| entry.value.as_deref() == Some("read_uncommitted"))
     }
 }
 
@@ -230,7 +305,7 @@ struct Worker {
 }
 
 impl Worker {
-    /// Prints until a limit is reached, the backlog is empty, or a signal arrives.
+    /// Prints until a limit is reached, the backlog is done, or a signal arrives.
     async fn work(&mut self, backlog: Option<ShareBacklog<'_>>) -> Result<(), Failure> {
         let mut idle_since = Instant::now();
         while self.limits.records > 0 {
@@ -251,7 +326,7 @@ impl Worker {
                 self.limits.records_arrived();
                 idle_since = Instant::now();
             } else if let Some(backlog) = &backlog
-                && backlog.is_empty(idle_since.elapsed()).await?
+                && backlog.is_done(idle_since.elapsed()).await?
             {
                 break;
             }
