@@ -126,11 +126,11 @@ fn batch(keys: &str, value_bytes: usize) -> BytesMut {
     builder.build().unwrap()
 }
 
-/// Returns a batch whose decoder needs a reservation, because its window has 8 MiB.
+/// Returns a batch whose decoder needs a reservation, because its window has 16 MiB.
 fn batch_with_large_window(keys: &str) -> BytesMut {
     const WINDOW_POSITION: usize = 61 + 5;
     let mut frame = batch(keys, 5 << 20);
-    frame[WINDOW_POSITION] = 13 << 3;
+    frame[WINDOW_POSITION] = 14 << 3;
     stamp_crc(&mut frame);
     frame
 }
