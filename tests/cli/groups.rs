@@ -101,6 +101,22 @@ fn a_member_prints_the_rest_and_fails_after_deleted_records() {
     }
 }
 
+/// With `--num`, a member committed the offset after a gap in another partition, and ended before it reported the gap.
+#[test]
+fn a_member_does_not_pass_a_gap_that_it_does_not_report() {
+    let broker = TestNode::start(&[("group.initial.rebalance.delay.ms", "0")]);
+    broker.ok(&["topic", "create", "t", "-p", "2"], "");
+    for partition in ["0", "1"] {
+        broker.ok(&["produce", "t", "-p", partition], "a\nb\n");
+    }
+    broker.ok(&["group", "reset", "g", "-t", "t", "--to", "start", "--yes"], "");
+    broker.ok(&["topic", "trim", "t", "-p", "1", "--offset", "1", "--yes"], "");
+
+    let first = broker.run(&["consume", "t", "-g", "g", "-n", "1"], "");
+    let second = broker.run(&["consume", "t", "-g", "g", "-e"], "");
+    assert!([first.code, second.code].contains(&ERROR), "{}{}", first.stderr, second.stderr);
+}
+
 /// `--group` and `--exit` excluded each other.
 #[test]
 fn a_member_with_exit_reads_the_existing_records() {

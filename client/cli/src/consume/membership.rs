@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::outlet::Outlet;
 use super::stop::Stop;
-use super::{ConsumeArguments, Gaps, Limits, POLL_INTERVAL, Printer, warn_of_open_transaction};
+use super::{ConsumeArguments, Gaps, Limits, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::output;
 
@@ -91,11 +91,12 @@ pub(super) async fn run(
     });
     let mut reader = GroupReader { printer, limits, stop, backlog, outlet: Outlet::new(), gaps: Gaps::default() };
     let read = reader.read(&mut consumer).await;
+    let has_printed_all = reader.stop_fetching(&mut consumer).await && read.is_ok();
     let drained = reader.drain(&consumer).await;
 
     // Records that were not printed or not taken are not committed, so that the group reads them again.
     let GroupReader { printer, limits, mut stop, outlet, gaps, .. } = reader;
-    let left = if read.is_ok() && outlet.is_empty() { consumer.close().await } else { consumer.leave().await };
+    let left = if has_printed_all && outlet.is_empty() { consumer.close().await } else { consumer.leave().await };
     outlet.close(&mut stop).await;
     warn_if_lost(left)?;
     gaps.check(read.and(drained))?;
@@ -252,7 +253,7 @@ impl GroupReader {
     async fn read(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         while self.limits.records > 0 {
             if self.outlet.is_written() {
-                self.poll(consumer, POLL_INTERVAL).await?;
+                self.poll(consumer).await?;
             }
             if !self.outlet.is_written() {
                 self.outlet.write().await?;
@@ -270,17 +271,15 @@ impl GroupReader {
             if let Some(backlog) = &mut self.backlog
                 && backlog.is_read(consumer).await?
             {
-                // A partition may have reached its end through a gap, which only the next poll reports.
-                return self.poll(consumer, Duration::ZERO).await;
+                break;
             }
         }
         Ok(())
     }
 
     /// Adds the next records to the outlet.
-    async fn poll(&mut self, consumer: &mut Consumer, max_wait: Duration) -> Result<(), Failure> {
+    async fn poll(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
         let (max_records, wait) = self.limits.next_poll();
-        let wait = wait.min(max_wait);
         let polled = if self.outlet.is_empty() {
             consumer.poll(max_records, wait).await
         } else {
@@ -314,6 +313,22 @@ impl GroupReader {
             self.limits.records = self.limits.records.saturating_sub(1);
         }
         Ok(())
+    }
+
+    /// Pauses all partitions, so that the consumer passes no more gaps, and reports those that it has passed since the
+    /// last poll. Returns false if a partition that was assigned meanwhile has returned a record, which is not printed.
+    async fn stop_fetching(&mut self, consumer: &mut Consumer) -> bool {
+        for assigned in consumer.assignment() {
+            let _revoked = consumer.pause(&assigned.topic, assigned.partition);
+        }
+
+        while !consumer.is_ended() {
+            match consumer.poll_ahead(1, Duration::ZERO).await {
+                Ok(records) => return records.is_empty(),
+                Err(error) => self.gaps.report(&error),
+            }
+        }
+        true
     }
 
     /// Waits until the next program has taken all printed records. After a signal, it waits only for a moment.
