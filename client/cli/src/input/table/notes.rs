@@ -57,8 +57,12 @@ impl Habits {
         if width < 2 || self.rows == 0 || !is_text(row) {
             return false;
         }
-        let is_set_apart = self.is_set_apart(number) && 2 * self.spaced_rows < self.rows;
-        is_set_apart || !self.is_last_note && reads_as_note(row)
+        self.follows_unusual_gap(number) || !self.is_last_note && reads_as_note(row)
+    }
+
+    /// Whether the next row comes after an empty one, unlike most rows of the table.
+    pub(super) fn follows_unusual_gap(&self, number: u64) -> bool {
+        self.is_set_apart(number) && 2 * self.spaced_rows < self.rows
     }
 
     /// Warns if the last row is sent although it is the only one that looks like a note.

@@ -161,15 +161,16 @@ impl<'a> Rows<'a> {
     }
 
     /// Fails if any of the rows that are left may be data. Spreadsheets pad a note to the width of the table, so that it
-    /// looks like a row with empty cells.
+    /// looks like a row with empty cells. It then needs an empty row above it.
     fn check_notes(&self) -> Result<()> {
+        let (number, row) = self.ahead.front().expect("a row was read ahead");
         let width = self.header.len();
-        let fits_table = |row: &StringRecord| row.len() == width || self.dialect.pads_rows;
+        let is_set_apart = self.habits.follows_unusual_gap(*number);
+        let fits_table = |row: &StringRecord| !is_set_apart && (row.len() == width || self.dialect.pads_rows);
         if self.ahead.iter().all(|(_, row)| notes::reads_as_note(row) && !fits_table(row)) {
             return Ok(());
         }
 
-        let (number, row) = self.ahead.front().expect("a row was read ahead");
         let first = shown(notes::filled(row).next().unwrap_or_default());
         let rows = self.ahead.len();
         Err(Error::other(format!(

@@ -151,10 +151,13 @@ fn numbers_stay_text_only_with_a_warning() {
 fn notes_below_a_table_are_skipped() {
     let table = "town,year,people\nUlm,2025,7\n";
     let record = "{'town':'Ulm','year':2025,'people':7}";
-    for notes in ["\nThese figures are provisional.\nSource: office\n", "Source: office, Ulm\n* estimated"] {
+    let close_notes = "Source: office, Ulm\n* estimated";
+    for notes in
+        ["\nThese figures are provisional.\nSource: office\n", ",,\nSource: office,,\n* estimated,,\n", close_notes]
+    {
         check(format!("{table}{notes}"), "", record, "skipped 2 rows of notes");
-        rejects(format!("{table}{notes}"), "--pad-rows", "--footer-rows 2");
     }
+    rejects(format!("{table}{close_notes}"), "--pad-rows", "--footer-rows 2");
     for notes in [
         "\nProvisional\nSource: office\n",
         ",,\nProvisional,,\nOffice,,\n,,\n",
