@@ -75,7 +75,7 @@ pub struct ConsumeArguments {
     #[arg(long)]
     uncommitted: bool,
     /// Print only committed records, which is the default.
-    #[arg(long, hide = true, conflicts_with = "uncommitted")]
+    #[arg(long, conflicts_with = "uncommitted")]
     committed: bool,
     /// Stop after this many records.
     #[arg(short, long, alias = "max-messages", value_name = "N", value_parser = units::number::<u64>(0))]
