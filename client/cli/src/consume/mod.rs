@@ -35,7 +35,7 @@ const EXAMPLES: &str = "\
 Examples:
   # Print all records, and wait for more
   highwater consume orders
-  # Print the records at the last 10 offsets of each partition; transaction markers take offsets too
+  # Print the last 10 offsets of each partition, counting transaction markers
   highwater consume orders -o -10 -e
   # Print the records of one hour
   highwater consume orders -o @-2h:-1h
