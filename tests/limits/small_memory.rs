@@ -200,7 +200,7 @@ fn connections_are_rejected_only_when_memory_is_short() {
     assert!(node.process.wait_for_log("no memory for the request", WITHIN).is_some());
     check_peak(&node);
     drop(open);
-    // On a busy host, closing so many connections takes longer than one request waits.
+    // On a busy host, a request can time out while the node closes thousands of connections.
     wait::until("the node answers", WITHIN, || http::get(node.process.http(), "/metrics").is_ok());
     wait::until("the node has recovered", WITHIN, || used_bytes(&node) < LIMIT_BYTES / 3);
 

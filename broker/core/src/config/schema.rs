@@ -33,7 +33,7 @@ crate::choice! {
     pub enum Validation {
         /// Nothing.
         None = "none",
-        /// That the id is that of a live version of the record's subject.
+        /// Checks that the schema id belongs to a live version of the record's subject.
         Id = "id",
         /// The id, and that the payload fits the schema.
         Full = "full",

@@ -98,7 +98,7 @@ impl Aggregator {
         text
     }
 
-    /// Remembers a counter, and removes it from the `earlier` ones unless it has begun again.
+    /// Remembers a counter, and removes it from the `earlier` ones unless it was reset.
     fn note_counter(&mut self, sample: &Sample<'_>, earlier: &mut HashMap<u64, Counter>) {
         let series = self.hasher.hash_one(sample.series);
         if earlier.get(&series).is_some_and(|counter| counter.value <= sample.value) {

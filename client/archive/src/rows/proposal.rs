@@ -23,7 +23,7 @@ const CANDIDATES: [(Kind, Outline); 7] = [
     (Kind::String, Outline::Date),
 ];
 
-/// Whole numbers with up to so many digits can grow a thousandfold, and still be exact as doubles.
+/// Whole numbers with at most this many digits can grow a thousandfold, and still be exact as doubles.
 const SMALL_DIGITS: usize = 12;
 
 /// What some values have at each of their keys, also in inner objects. It ignores values that are no JSON objects.
@@ -47,7 +47,7 @@ struct Observed {
     numbers: usize,
     /// The numbers that a program may have printed for a double, and those such as `"NaN"`.
     doubles: usize,
-    /// Of the numbers with or without quotes: how many have so many digits after the point.
+    /// Counts the numbers, quoted or not, by their digits after the point.
     scales: BTreeMap<usize, usize>,
     /// The most that they have before it.
     whole_digits: usize,

@@ -32,7 +32,7 @@ pub struct Cleanup {
     pub compacts: bool,
     /// `min.compaction.lag.ms`, or `None` without compaction.
     compaction_lag_ms: Option<i64>,
-    /// The same for `delete.retention.ms`.
+    /// `delete.retention.ms`, or `None` without compaction.
     tombstone_ms: Option<i64>,
     is_tiered: bool,
 }

@@ -3,11 +3,11 @@
 crate::choice! {
     /// Whether the clients of a listener present a certificate.
     pub enum ClientAuth {
-        /// They are not asked for one.
+        /// Clients are not asked for a certificate.
         None = "none",
-        /// They may present one.
+        /// Clients may present a certificate.
         Requested = "requested",
-        /// They must present one.
+        /// Clients must present a certificate.
         Required = "required",
     }
 }

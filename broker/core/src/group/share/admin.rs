@@ -32,7 +32,7 @@ use crate::record::Change;
 
 /// The start offset of a queue that has not begun.
 const NOT_BEGUN: i64 = -1;
-/// Failed records may take one part in so many of the entry of a reset.
+/// The size of a reset's log entry is divided by this to get the space for failed records.
 const FAILED_PARTS: usize = 4;
 
 impl GroupMachine {

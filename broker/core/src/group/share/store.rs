@@ -45,7 +45,7 @@ struct ChangedQueue {
     queue: Queue,
     /// The delayed records that change, by offset. `None` removes one.
     delayed: BTreeMap<i64, Option<DelayedRecordValue>>,
-    /// The same for the ranges of failed records, by their first offset.
+    /// The ranges of failed records that change, by their first offset. `None` removes one.
     failed: BTreeMap<i64, Option<FailedRange>>,
 }
 

@@ -1,4 +1,4 @@
-//! Waits for deletions outlast restarts and elections, and no clock shortens them (tiering rule 19).
+//! Waits for deletions survive restarts and elections, and no clock shortens them (tiering rule 19).
 
 use std::collections::BTreeSet;
 
