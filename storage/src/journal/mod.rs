@@ -51,6 +51,8 @@ struct JournalFile {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     length: u64,
+    /// The bytes that it has on the disk. A file that grows towards its `length` has fewer.
+    allocated: u64,
     /// The sequence number of its first record.
     first: u64,
     /// A free file may be reused once the record with this number is durable.
@@ -64,7 +66,8 @@ impl JournalFile {
     /// Returns a file that has never had a record.
     fn new(number: u64, path: PathBuf, file: Arc<dyn DiskFile>, length: u64) -> Self {
         let entry_bytes = EntryBytes::default();
-        Self { number, path, file, length, first: 0, usable_after: 0, entries: BTreeMap::new(), entry_bytes }
+        let entries = BTreeMap::new();
+        Self { number, path, file, length, allocated: length, first: 0, usable_after: 0, entries, entry_bytes }
     }
 }
 
@@ -184,6 +187,19 @@ impl Journal {
             (pieces, _) = encode(self.header(), &self.newest, logs);
         }
         self.write(&pieces, logs)
+    }
+
+    /// Returns the length of the longest record with entries that [`Journal::append`] can write into allocated space.
+    pub(crate) fn allocated_bytes_left(&self) -> u64 {
+        let in_current = self.current.allocated.saturating_sub(self.position);
+        let usable = self.free.iter().filter(|file| file.usable_after <= self.durable);
+
+        // A growing file is not left before its end, and entries never get the last free file.
+        if self.current.allocated < self.current.length || usable.clone().count() < 2 {
+            return in_current;
+        }
+        let in_next = usable.map(|file| file.allocated).min().expect("there are usable files");
+        in_current.max(in_next)
     }
 
     /// Notes that all records up to this one are durable.
@@ -329,6 +345,7 @@ impl Journal {
         self.current.file.write_at(&slices, self.position).context("write", &self.current.path)?;
 
         self.current.length = self.current.length.max(self.position + length);
+        self.current.allocated = self.current.allocated.max(self.position + length);
         self.current.entry_bytes.note_record(self.position..self.position + length, holds_entries(logs));
         self.position += length;
         self.sequence += 1;
@@ -517,6 +534,7 @@ fn take_unused(
     if unused.length > max_length {
         unused.file.set_len(file_bytes).context("truncate", &unused.path)?;
         unused.length = file_bytes;
+        unused.allocated = file_bytes;
     }
     Ok(Some(unused))
 }

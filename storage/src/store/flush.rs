@@ -32,6 +32,28 @@ pub struct LogFlush {
 }
 
 impl Store {
+    /// Returns whether the next flush may copy `bytes` of entries into the journal, and counts the disk space for that.
+    /// Otherwise the caller has to sync their segments, which needs no further space.
+    ///
+    /// Records are admitted for the space that they take in segments. Their copies must not use that space up, because
+    /// a journal that cannot be written ends the process. So the journal grows for them only far above the floor.
+    pub fn reserve_journal_space(&self, bytes: u64) -> bool {
+        // The other half is left for the framing, and for the checkpoints that maintenance may write first.
+        if bytes <= self.journal.lock().allocated_bytes_left() / 2 {
+            return true;
+        }
+
+        let space = self.check_space();
+        let above_floor =
+            if self.has_journal_apart { self.journal_free_bytes() } else { space.usable().saturating_sub(space.floor) };
+        // Records that are already admitted may still add as much as can be unsynced.
+        if above_floor.saturating_sub(self.options.unsynced_limit_bytes) < bytes {
+            return false;
+        }
+        self.journal_queue().count_added(bytes);
+        true
+    }
+
     /// Makes all changes durable. Returns the logs whose sync failed. An error of the journal must end the process.
     pub fn flush(&self, mut logs: Vec<LogFlush>) -> Result<Vec<(LogId, StorageError)>, StorageError> {
         for flush in &mut logs {
@@ -128,6 +150,20 @@ impl Store {
 }
 
 impl LogFlush {
+    /// Returns the bytes of the entries that the journal gets on this route.
+    pub fn journalled_bytes(&self) -> u64 {
+        if self.route != Route::Journal {
+            return 0;
+        }
+        let mut bytes = 0;
+        for change in &self.changes {
+            if let Change::Append(run) = change {
+                bytes += run.length() as u64;
+            }
+        }
+        bytes
+    }
+
     /// Whether no durable checkpoint covers the log's last truncation. A replay would repeat that, and remove the only copy
     /// of later entries (safety rules 1 and 23).
     fn has_open_truncation(&self) -> bool {

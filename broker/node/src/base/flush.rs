@@ -229,6 +229,7 @@ impl FlushQueue {
         let mut logs = group_by_log(taken);
         let priority = store.journal_queue().begin_flush();
         let synced = self.choose_routes(store, &mut logs);
+        bypass_full_journal(store, &mut logs);
         let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
@@ -329,6 +330,17 @@ struct Waiting {
     ready: u64,
     /// A truncation waits for this flush.
     has_truncation: bool,
+}
+
+/// Has the segments synced if the journal has no space for a copy of the entries.
+fn bypass_full_journal(store: &Store, logs: &mut [QueuedLog]) {
+    let bytes = logs.iter().map(|log| log.flush.journalled_bytes()).sum();
+    if store.reserve_journal_space(bytes) {
+        return;
+    }
+    for log in logs.iter_mut().filter(|log| log.flush.journalled_bytes() > 0) {
+        log.flush.route = Route::Segments;
+    }
 }
 
 /// Merges the requests of each log. Its changes keep their order, in which replay applies them.

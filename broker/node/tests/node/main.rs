@@ -7,6 +7,7 @@ mod cleaning;
 mod crash;
 mod faults;
 mod flush_mode;
+mod full_disk;
 mod held;
 mod retention;
 mod same_seed;
