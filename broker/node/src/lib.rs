@@ -50,6 +50,7 @@ pub use node::Node;
 pub use node::compaction::CompactionPass;
 pub use node::disk_account::{DiskAccount, DiskReservation, MeasuredUse};
 pub use node::disk_limits::DiskMeasurement;
+pub use node::disk_shares::PendingWrite;
 pub use node::effects::coordinator_partition;
 pub use node::lag::Lag;
 pub use node::peer_list::NodeAddresses;

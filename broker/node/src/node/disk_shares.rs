@@ -4,6 +4,9 @@
 //! leader, itself included, a share of its free space. A leader counts the bytes that it admits, and stops when a share is used up.
 //! Each tick renews the share of its own disk, and each heartbeat that of the sender's. Heartbeats also say how many bytes are still on
 //! their way, so that no space is offered twice.
+//!
+//! Many threads write records at once, as leaders and as followers. Each counts its bytes before it looks at the free
+//! space, so that together they never take the reserve that the journal and the controller's log depend on.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,7 +16,7 @@ use parking_lot::Mutex;
 use crate::base::ids::ReplicaKey;
 use crate::limits::DISK_SHARES;
 use crate::node::Node;
-use crate::node::full_disks::follower_reserve;
+use crate::node::full_disks::{follower_reserve, room_for_followers};
 use crate::peer::frame::Heartbeat;
 
 /// The admitted bytes of a node, and the values of that count at which it has to stop.
@@ -26,6 +29,20 @@ pub(crate) struct DiskShares {
     peers: Mutex<BTreeMap<i32, PeerShare>>,
     /// Where the first share of another node ends, so that a Produce need not take the lock.
     first_peer_end: AtomicU64,
+    /// The bytes of all [`PendingWrite`]s.
+    writing_bytes: AtomicU64,
+}
+
+/// Records that are about to be written. They count as used space until this is dropped, so drop it after the write.
+pub struct PendingWrite<'a> {
+    shares: &'a DiskShares,
+    bytes: u64,
+}
+
+impl Drop for PendingWrite<'_> {
+    fn drop(&mut self) {
+        self.shares.writing_bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+    }
 }
 
 /// What follows from the last heartbeat of another node.
@@ -44,6 +61,7 @@ impl Default for DiskShares {
             own_end: AtomicU64::new(u64::MAX),
             peers: Mutex::default(),
             first_peer_end: AtomicU64::new(u64::MAX),
+            writing_bytes: AtomicU64::new(0),
         }
     }
 }
@@ -81,19 +99,35 @@ impl DiskShares {
 
 impl Node {
     /// Counts records that are about to be appended to a partition that is led here, or returns why they do not fit.
-    pub fn admit_records(&self, key: &ReplicaKey, bytes: u64) -> Result<(), String> {
+    pub fn admit_records(&self, key: &ReplicaKey, bytes: u64) -> Result<PendingWrite<'_>, String> {
         if let Some(reason) = self.why_no_room(key) {
             return Err(reason);
         }
+        let write = self.begin_write(bytes).ok_or_else(|| self.why_too_large(bytes))?;
 
         let admitted_bytes = &self.disk_shares.admitted_bytes;
         loop {
             let before = admitted_bytes.load(Ordering::Acquire);
             self.check_shares(key, before, bytes)?;
             if admitted_bytes.compare_exchange(before, before + bytes, Ordering::AcqRel, Ordering::Acquire).is_ok() {
-                return Ok(());
+                return Ok(write);
             }
         }
+    }
+
+    /// Counts records that are about to be written. Returns `None` if they and the other pending writes would take
+    /// space of the reserve.
+    pub(super) fn begin_write(&self, bytes: u64) -> Option<PendingWrite<'_>> {
+        let shares = &self.disk_shares;
+        // The count comes first, so that a write that ends meanwhile may be subtracted twice, but is not missed.
+        let other_bytes = shares.writing_bytes.fetch_add(bytes, Ordering::AcqRel);
+        let write = PendingWrite { shares, bytes };
+
+        let space = self.store.check_space();
+        if room_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
+            return None;
+        }
+        Some(write)
     }
 
     /// The bytes that each leader may add to the disk of this node; `None` if the floor is switched off.
@@ -141,14 +175,19 @@ impl Node {
         let shares = &self.disk_shares;
         let end = admitted_bytes + bytes;
         if admitted_bytes > shares.floor_at.load(Ordering::Acquire) || end > shares.own_end.load(Ordering::Acquire) {
-            let space = self.store.check_space();
-            return Err(format!(
-                "the disk has {} bytes free, and {bytes} more, with the records that are being written, could take it below the floor of {} bytes: free space, or send smaller batches",
-                space.usable(),
-                space.floor
-            ));
+            return Err(self.why_too_large(bytes));
         }
 
         self.why_no_majority(key, shares.peers_ending_below(end)).map_or(Ok(()), Err)
+    }
+
+    fn why_too_large(&self, bytes: u64) -> String {
+        let space = self.store.check_space();
+        format!(
+            "the disk has {} bytes free, and {bytes} more, with the records that are being written, could take it \
+             below the floor of {} bytes: free space, or send smaller batches",
+            space.usable(),
+            space.floor
+        )
     }
 }

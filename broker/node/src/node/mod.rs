@@ -12,7 +12,7 @@ pub(crate) mod deleted_topics;
 pub(crate) mod directory_check;
 pub(crate) mod disk_account;
 pub(crate) mod disk_limits;
-mod disk_shares;
+pub(crate) mod disk_shares;
 pub(crate) mod effects;
 mod faults;
 pub(crate) mod full_disks;

@@ -14,7 +14,7 @@ use crate::cluster::heartbeats::SilentNode;
 use crate::error::ReplicaError;
 use crate::limits::URGENT_FLUSH_WAIT_MS;
 use crate::node::Node;
-use crate::node::full_disks::{follower_reserve, room_for_followers};
+use crate::node::disk_shares::PendingWrite;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
 impl Node {
@@ -39,9 +39,10 @@ impl Node {
                 if !matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgAppendResponse) {
                     self.context.heartbeats.postpone_silence(from, clock.now);
                 }
-                self.keep_room((topic_id, partition), &message, outbox);
+                let write = self.admit_entries((topic_id, partition), &message, outbox);
                 let may_free_window = message.get_msg_type() == MessageType::MsgAppendResponse;
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
+                drop(write);
                 if may_free_window && let Some(queue) = self.peer_queue(from) {
                     queue.window.serve(outbox);
                 }
@@ -75,12 +76,22 @@ impl Node {
         Ok(())
     }
 
-    /// Takes a follower offline that would fill the last of the disk with records. The rest is for the controller's log: without it,
-    /// the node could neither start, nor learn that topics were deleted or moved to make room.
-    fn keep_room(&self, (topic_id, partition): PartitionId, message: &Message, outbox: &mut dyn Outbox) {
-        let space = self.store.check_space();
+    /// Counts the entries of a message as a pending write, or takes a follower offline whose records would fill the
+    /// last of the disk. The rest is for the controller's log: without it, the node could neither start, nor learn that
+    /// topics were deleted or moved to free space.
+    fn admit_entries(
+        &self,
+        (topic_id, partition): PartitionId,
+        message: &Message,
+        outbox: &mut dyn Outbox,
+    ) -> Option<PendingWrite<'_>> {
         let bytes: u64 = message.get_entries().iter().map(|entry| entry.data.len() as u64).sum();
-        if room_for_followers(&space).saturating_sub(bytes) < follower_reserve(&space)
+        if bytes == 0 {
+            return None;
+        }
+
+        let write = self.begin_write(bytes);
+        if write.is_none()
             && message.get_entries().iter().any(holds_records)
             && let Some(replica) = self.data(topic_id, partition)
             && replica.raft_id() == message.to
@@ -91,6 +102,7 @@ impl Node {
                 "the disk has no storage space left for records; make room, and the cluster replaces the replica";
             replica.close(ReplicaError::Offline { reason: reason.to_owned() }, outbox);
         }
+        write
     }
 
     /// Handles the end of another node's process: the connection broke, and nobody listens on its address.

@@ -38,3 +38,21 @@ fn the_journal_takes_no_space_for_copies_of_records_near_the_floor() {
     let bench = bench.after_power_cut(1);
     assert!(topics.iter().all(|topic| bench.values(*topic) == [sent.value.as_str()]), "the records are durable");
 }
+
+/// Each thread compared only its own records with the free space, so together they could fill the disk.
+#[test]
+fn records_count_as_used_space_until_they_are_written() {
+    let (mut bench, topics) = nearly_full(1, FLOOR);
+    let node = std::sync::Arc::clone(&bench.node);
+    let replica = bench.replica(topics[0]);
+    let first = node.admit_records(replica.key(), FLOOR).expect("one batch fits");
+
+    // A tick offers the free space again, and the disk does not show the first batch yet.
+    bench.pass(1000);
+    bench.settle();
+    let reason = node.admit_records(replica.key(), FLOOR).err().expect("two batches do not fit");
+    assert!(reason.contains("could take it below the floor"), "{reason}");
+
+    drop(first);
+    assert!(node.admit_records(replica.key(), FLOOR).is_ok(), "a batch that was not written takes no space");
+}

@@ -259,11 +259,14 @@ fn submit(
     let topics = map_partitions(parts, |_, _, _, part| {
         let PartitionAppend { replica, mut records, transaction, objection, reservations, .. } = part?;
         // Other batches may have taken the room since this one was prepared.
+        let mut write = None;
         if let AppendRecords::Batch(PreparedBatch::Ready { batch, .. }) = &records
             && replica.serving().is_some()
-            && let Err(reason) = context.shell.node.admit_records(replica.key(), batch.len() as u64)
         {
-            records = AppendRecords::DiskFull(reason);
+            match context.shell.node.admit_records(replica.key(), batch.len() as u64) {
+                Ok(admitted) => write = Some(admitted),
+                Err(reason) => records = AppendRecords::DiskFull(reason),
+            }
         }
 
         let request = match records {
@@ -291,6 +294,7 @@ fn submit(
         }
 
         let reply = actions.submit_batch(&replica, request, submission.options.clock);
+        drop(write);
         Ok((reply, volume, reservations))
     });
 
