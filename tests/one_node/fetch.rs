@@ -116,6 +116,26 @@ fn a_deleted_topic_stays_deleted_for_its_consumers() {
     assert_eq!(code(&mut consumer, "t"), ErrorCode::None);
 }
 
+/// The response was computed at once, and sent after the fetch. Java's consumer then gave up the partitions of a topic
+/// that had been recreated meanwhile, and skipped their first records when it got them back.
+#[test]
+fn metadata_behind_a_waiting_fetch_is_current() {
+    let mut fixture = start(1);
+    let mut reader = fixture.node.connect();
+    let waiting = FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: 1, ..request(vec![from(0, 0)]) };
+    reader.send(&waiting, NAMED).expect("sends");
+    let topics = vec![MetadataRequestTopic { name: Some("later".to_owned()), ..Default::default() }];
+    let lookup = MetadataRequest { topics: Some(topics), allow_auto_topic_creation: false, ..Default::default() };
+    reader.send(&lookup, 12).expect("sends");
+
+    fixture.node.create_topic("later", 1, &[]);
+    fixture.fill(0, 1);
+
+    reader.receive::<FetchRequest>(NAMED).expect("answers");
+    let (_, response) = reader.receive::<MetadataRequest>(12).expect("answers");
+    assert_eq!(ErrorCode::from_number(response.topics[0].error_code), ErrorCode::None);
+}
+
 #[test]
 fn min_bytes_counts_all_partitions() {
     let mut fixture = start(2);

@@ -379,6 +379,7 @@ impl Connection {
             && !self.is_preparing()
             && (self.pending.is_empty() || !self.is_login())
             && !self.waits_for_records()
+            && !self.waits_for_fetch()
             && self.mute.end().is_none()
     }
 
@@ -394,6 +395,12 @@ impl Connection {
     /// Whether the next request has to wait until the produce requests before it are answered.
     fn waits_for_records(&self) -> bool {
         AFTER_RECORDS.iter().any(|key| self.next_has_key(*key)) && self.pending.iter().any(|request| request.is_produce)
+    }
+
+    /// Whether the next request asks for metadata while a fetch is unanswered. Its response cannot overtake that of the
+    /// fetch, and would be outdated by then: it could deny a topic that the client has seen on another connection.
+    fn waits_for_fetch(&self) -> bool {
+        self.next_has_key(ApiKey::Metadata) && self.pending.iter().any(|request| request.is_fetch)
     }
 
     /// Whether the next request is a produce request, and has arrived completely.
