@@ -97,13 +97,16 @@ class Scenario:
 
     def wait_for_readers(self, faults_of: Callable[[Reader], dict[str, str]]) -> None:
         """Waits until the readers have no faults but those that they have with Kafka. Notes all that remain."""
+        # The last look counts. A further one could find a reader between its records and its new position.
+        found: Faults = {}
 
         def are_as_with_kafka() -> bool:
-            return all(faults_of(reader).keys() <= self.known.get(reader.name, set()) for reader in self.event.readers)
+            found.update({reader.name: faults_of(reader) for reader in self.event.readers})
+            return all(faults.keys() <= self.known.get(name, set()) for name, faults in found.items())
 
         waiting.until(are_as_with_kafka, DEADLINE_S, lambda: None)
-        for reader in self.event.readers:
-            self.faults[reader.name].update(faults_of(reader))
+        for name, faults in found.items():
+            self.faults[name].update(faults)
 
     def count_traffic(self, when: str) -> None:
         relay = self.event.relay
