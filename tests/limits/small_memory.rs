@@ -200,9 +200,12 @@ fn connections_are_rejected_only_when_memory_is_short() {
     assert!(node.process.wait_for_log("no memory for the request", WITHIN).is_some());
     check_peak(&node);
     drop(open);
-    // On a busy host, a request can time out while the node closes thousands of connections.
-    wait::until("the node answers", WITHIN, || http::get(node.process.http(), "/metrics").is_ok());
-    wait::until("the node has recovered", WITHIN, || used_bytes(&node) < LIMIT_BYTES / 3);
+    wait::until("the node has recovered", WITHIN, || {
+        // On a busy host, any of these requests can time out while the node closes thousands of connections.
+        let Ok((_, page)) = http::get(node.process.http(), "/metrics") else { return false };
+        let used = page.lines().find_map(|line| line.strip_prefix("highwater_memory_used_bytes "));
+        used.is_some_and(|bytes| bytes.parse::<u64>().expect("a number") < LIMIT_BYTES / 3)
+    });
 
     let _idle: Vec<Wire> = (0..300).map(|_| served(&node).expect("is served")).collect();
     set_limit(&node, TOO_FEW_BYTES);
