@@ -85,6 +85,7 @@ fn deleted_data_leaves_although_the_node_never_runs_for_half_the_delay() {
 
     wait::until("all is erased", 3 * DEADLINE, || {
         broker.restart();
+        // The node's uptime is the subject of this test, so there is no condition to wait for.
         std::thread::sleep(DELAY * 2 / 5);
         !has_mark(bucket.path()) && !has_mark(broker.dir.path()) && !first_state.exists()
     });
