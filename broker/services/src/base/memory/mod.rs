@@ -2,6 +2,7 @@
 //!
 //! Each node calls [`measure`] several times a second. [`MemoryUse`] has the thresholds, and the callers act on them.
 
+mod cgroups;
 mod kernel;
 mod reservation;
 
@@ -53,13 +54,13 @@ struct ProcessMemory {
 
 impl ProcessMemory {
     fn new() -> Self {
-        let limit = Limit::read();
+        let limit = Limit::read().unwrap_or(Limit::NONE);
         let requested = std::env::var(REQUEST_VARIABLE).ok().and_then(|bytes| bytes.trim().parse().ok());
         Self {
             limit_bytes: limit.bytes.into(),
             is_in_container: limit.is_of_cgroup().into(),
             foreign_bytes: 0.into(),
-            heap_bytes: kernel::heap_bytes().into(),
+            heap_bytes: kernel::heap_bytes().unwrap_or(0).into(),
             kernel_bytes: 0.into(),
             expected_bytes: 0.into(),
             requested_bytes: requested.filter(|bytes| *bytes > 0),
@@ -74,7 +75,7 @@ impl ProcessMemory {
         if read_at.elapsed() >= LIMIT_CHECK {
             *read_at = Instant::now();
             // Without a free descriptor no file can be read, which must not lift the limit.
-            let Some(new) = Some(Limit::read()).filter(|new| new.bytes != usize::MAX) else { return limit.clone() };
+            let Ok(new) = Limit::read() else { return limit.clone() };
             if new.bytes != limit.bytes {
                 tracing::info!(bytes = new.bytes, "the memory limit has changed");
             }
@@ -94,7 +95,9 @@ impl ProcessMemory {
     }
 
     fn read_heap(&self) {
-        self.heap_bytes.store(kernel::heap_bytes(), Ordering::Relaxed);
+        if let Some(bytes) = kernel::heap_bytes() {
+            self.heap_bytes.store(bytes, Ordering::Relaxed);
+        }
     }
 
     /// Returns whether that is a change. Other threads wait for it, so that they allocate nothing meanwhile.
@@ -125,7 +128,8 @@ pub fn measure(open_files: usize) {
     let limit = PROCESS.limit();
     let charged = limit.charged();
     let heap_bytes = PROCESS.measure_heap();
-    let foreign_bytes = charged.map_or(0, |charged| charged.process_bytes.saturating_sub(heap_bytes));
+    let resident_bytes = heap_bytes.saturating_sub(kernel::swapped_bytes().unwrap_or(0));
+    let foreign_bytes = charged.map_or(0, |charged| charged.process_bytes.saturating_sub(resident_bytes));
 
     let sockets = sockets::totals();
     let estimate = sockets.queued_bytes + sockets.count * SOCKET_BYTES;
