@@ -1,5 +1,6 @@
 //! What clients and its host may cost a broker, however they behave. They are judged by memory, counts and processor time.
 
+mod capped_sockets;
 mod cgroups;
 mod greedy;
 mod hostile;

@@ -30,14 +30,14 @@ use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http, wait};
 
-const LIMIT_BYTES: u64 = 256 << 20;
+pub(crate) const LIMIT_BYTES: u64 = 256 << 20;
 /// Less than any node uses, even after its allocator has returned all free pages.
-const TOO_FEW_BYTES: u64 = 4 << 20;
+pub(crate) const TOO_FEW_BYTES: u64 = 4 << 20;
 const PARTITIONS: i32 = 100;
 const WITHIN: Duration = Duration::from_secs(60);
 
 /// Starts a node that sees the files of such a cgroup, in both versions. Nothing enforces the limit.
-fn start() -> TestNode {
+pub(crate) fn start() -> TestNode {
     start_with(&[])
 }
 
@@ -53,7 +53,7 @@ fn start_with(settings: &[(&str, &str)]) -> TestNode {
 }
 
 /// Sets `memory.high` of a running node, and waits until it has noticed that.
-fn set_limit(node: &TestNode, bytes: u64) {
+pub(crate) fn set_limit(node: &TestNode, bytes: u64) {
     let file = format!("/proc/{}/root/sys/fs/cgroup/memory.high", node.process.pid());
     std::fs::write(file, bytes.to_string()).expect("writes");
     let limit = || node.process.first_metric::<u64>("highwater_memory_limit_bytes ");
@@ -407,7 +407,7 @@ fn wide_fetches_take_turns() {
     check_peak(&node);
 }
 
-fn produce_frame(value_bytes: usize) -> Vec<u8> {
+pub(crate) fn produce_frame(value_bytes: usize) -> Vec<u8> {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.push(&Record::new(None, Some(&"v".repeat(value_bytes)), now_ms()));
     let request = calls::produce_request("unknown", 0, 1, builder.build().expect("builds"));

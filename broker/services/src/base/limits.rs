@@ -48,6 +48,8 @@ pub(crate) const SOCKET_BUDGET_PART: usize = 4;
 pub(crate) const IDLE_SOCKET_BUFFER: Duration = Duration::from_secs(2);
 /// The pause after a check of all sockets is this many times as long as the check.
 pub(crate) const SOCKET_SWEEP_PAUSE: u32 = 200;
+/// The longest pause between two checks of all sockets. A check also takes long if a CPU quota interrupts it.
+pub(crate) const MAX_SOCKET_SWEEP_PAUSE: Duration = Duration::from_secs(5);
 /// Connections beyond the limits for the command line and the console.
 pub(crate) const OPERATOR_CONNECTIONS: usize = 32;
 /// Memory for decompressing and compressing batches.

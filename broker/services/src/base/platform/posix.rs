@@ -45,9 +45,13 @@ pub(crate) fn socket_buffers(_: RawFd) -> Option<[BufferUse; 2]> {
     None
 }
 
+pub(crate) fn peak_round_trip_bytes(_: RawFd) -> Option<usize> {
+    None
+}
+
 pub(crate) fn cap_socket_buffer(_: RawFd, _: Direction, _bytes: usize) {}
 
-pub(crate) fn set_capped_buffers(_: RawFd, _: [bool; 2]) -> io::Result<()> {
+pub(crate) fn uncap_socket_buffer(_: RawFd, _: Direction) -> io::Result<()> {
     Ok(())
 }
 

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 
 use self::shares::{BASE_BYTES, Buffer, LEAST_BYTES, Resize, Shares};
 pub use self::stream::ClientSocket;
-use super::limits::{IDLE_SOCKET_BUFFER, SOCKET_BUDGET_PART, SOCKET_SWEEP_PAUSE};
+use super::limits::{IDLE_SOCKET_BUFFER, MAX_SOCKET_SWEEP_PAUSE, SOCKET_BUDGET_PART, SOCKET_SWEEP_PAUSE};
 use super::platform::{self, BufferUse, Direction};
 
 static SOCKETS: Mutex<BTreeMap<RawFd, Arc<Mutex<SocketBuffers>>>> = Mutex::new(BTreeMap::new());
@@ -67,7 +67,7 @@ pub fn fit_to_memory(memory: MemoryUse, planned_bytes: usize) {
         sweep();
         // Thousands of connections take milliseconds.
         let pause = if memory.is_short() { SOCKET_SWEEP_PAUSE / 10 } else { SOCKET_SWEEP_PAUSE };
-        *next_sweep = Some(started + started.elapsed() * pause);
+        *next_sweep = Some(started + (started.elapsed() * pause).min(MAX_SOCKET_SWEEP_PAUSE));
     }
 }
 
@@ -84,9 +84,8 @@ impl SocketBuffers {
     fn open(descriptor: RawFd, segment_bytes: usize) -> Arc<Mutex<Self>> {
         let mut buffers =
             Self { descriptor: Some(descriptor), segment_bytes, buffers: Default::default(), busy_at: [None; 2] };
-        if SHARES.lock().base_bytes < BASE_BYTES {
-            buffers.check();
-        }
+        // Memory may be short, and the host may start buffers with megabytes.
+        buffers.check();
 
         let shared = Arc::new(Mutex::new(buffers));
         SOCKETS.lock().insert(descriptor, Arc::clone(&shared));
@@ -120,37 +119,38 @@ impl SocketBuffers {
     fn check_buffer(&mut self, descriptor: RawFd, direction: Direction, used: BufferUse) {
         let is_busy = self.busy_at[direction as usize].is_some_and(|at| at.elapsed() < IDLE_SOCKET_BUFFER);
         let buffer = &mut self.buffers[direction as usize];
+        if direction == Direction::Receive
+            && buffer.cap_bytes.is_some()
+            && let Some(peak_bytes) = platform::peak_round_trip_bytes(descriptor)
+        {
+            buffer.note_peak(peak_bytes);
+        }
+
         // Only the node fills a send buffer, and it checks the buffer first.
         let size_bytes = if direction == Direction::Send && !is_busy { 0 } else { used.size_bytes };
         let grown_bytes = |size_bytes: usize| size_bytes.max(used.queued_bytes).saturating_sub(BASE_BYTES);
 
         let mut shares = SHARES.lock();
-        let is_sharer = grown_bytes(size_bytes) > 0 || (is_busy && buffer.cap_bytes.is_some());
+        let is_sharer = is_busy && (grown_bytes(size_bytes) > 0 || buffer.cap_bytes.is_some());
         count(&mut shares, buffer, grown_bytes(size_bytes), is_sharer);
-        let resize = shares.for_segments(self.segment_bytes).decide(*buffer, size_bytes, is_busy);
-        if let Some(Resize::Cap(cap_bytes)) = resize {
-            count(&mut shares, buffer, grown_bytes(cap_bytes), is_sharer);
-        }
+        let Some(resize) = shares.for_segments(self.segment_bytes).decide(*buffer, size_bytes, is_busy) else { return };
+        // The new size counts before the lock is released, so that no other buffer gets the same memory.
+        let (Resize::Cap(new_bytes) | Resize::Uncap(new_bytes)) = resize;
+        count(&mut shares, buffer, grown_bytes(new_bytes), is_sharer);
         drop(shares);
 
-        match resize {
-            None => {}
-            Some(Resize::Cap(bytes)) => self.cap(descriptor, direction, bytes),
-            Some(Resize::Uncap(bytes)) => {
-                // The kernel would not go back to its usual size for a connection with little traffic.
-                self.cap(descriptor, direction, bytes.min(BASE_BYTES).max(used.size_bytes));
-                self.buffers[direction as usize].cap_bytes = None;
-                let capped = self.buffers.map(|buffer| buffer.cap_bytes.is_some());
-                if platform::set_capped_buffers(descriptor, capped).is_err() {
-                    self.cap(descriptor, direction, bytes);
-                }
+        if buffer.cap_bytes.is_none() {
+            buffer.tuned_bytes = buffer.tuned_bytes.max(used.size_bytes);
+        }
+        platform::cap_socket_buffer(descriptor, direction, new_bytes);
+        buffer.cap_bytes = Some(new_bytes);
+
+        if let Resize::Uncap(_) = resize {
+            match platform::uncap_socket_buffer(descriptor, direction) {
+                Ok(()) => buffer.cap_bytes = None,
+                Err(_) => buffer.stays_capped = true,
             }
         }
-    }
-
-    fn cap(&mut self, descriptor: RawFd, direction: Direction, bytes: usize) {
-        platform::cap_socket_buffer(descriptor, direction, bytes);
-        self.buffers[direction as usize].cap_bytes = Some(bytes);
     }
 }
 

@@ -1,14 +1,20 @@
 //! The rule by which socket buffers share their budget.
 //!
-//! The kernel tunes each buffer to its connection, and nothing interferes while they use less than half of the budget. Beyond that,
-//! each busy buffer is capped at an equal share, and each idle one at its base size.
+//! The kernel tunes each buffer to its connection, and nothing interferes while they use less than half of the budget.
+//! Beyond that, each busy buffer is capped at an equal share, and each idle one at its base size.
+//!
+//! Removing a cap is not enough to undo it. Linux grows a receive buffer only when more bytes arrive in one round trip
+//! than ever before on that connection, which cannot happen through a smaller buffer. So the node remembers the size
+//! that the kernel had chosen, and restores it as soon as it fits.
 
-/// The size with which Linux starts a receive buffer. Only what a buffer has beyond it counts against the budget.
+/// The size with which Linux starts a receive buffer by default. Only the bytes beyond it count against the budget.
 pub(super) const BASE_BYTES: usize = 128 << 10;
 /// The least size of a buffer, when memory is short and there are thousands of connections.
 pub(super) const LEAST_BYTES: usize = 16 << 10;
 /// A sender waits 200 ms whenever the window is smaller than a segment, and a segment may grow to twice its first size.
 const LEAST_SEGMENTS: usize = 4;
+/// The kernel sizes a receive buffer for twice the bytes of a round trip, plus the overhead of their packets.
+const BUFFER_PER_PEAK: usize = 3;
 
 /// The budget, and what all buffers have of it.
 #[derive(Clone, Copy)]
@@ -17,7 +23,7 @@ pub(super) struct Shares {
     /// What each buffer may have without a share.
     pub(super) base_bytes: usize,
     pub(super) grown_bytes: usize,
-    /// The buffers that have a share, or want one.
+    /// The busy buffers that have a share, or want one. An idle buffer gives its memory up when others need it.
     pub(super) sharers: usize,
 }
 
@@ -29,13 +35,26 @@ pub(super) struct Buffer {
     pub(super) is_sharer: bool,
     /// The size that the node has set. Without one, the kernel tunes it.
     pub(super) cap_bytes: Option<usize>,
+    /// The size to restore: the largest that the kernel had chosen before a cap, or would have chosen during one.
+    pub(super) tuned_bytes: usize,
+    /// Whether the kernel has failed to remove the cap, as it does before Linux 5.15. The cap then follows the share.
+    pub(super) stays_capped: bool,
+}
+
+impl Buffer {
+    /// Notes the most bytes that a capped receive buffer has passed in one round trip.
+    ///
+    /// The kernel raises that peak during a cap, too. The restored window has to exceed it, or the buffer never grows.
+    pub(super) fn note_peak(&mut self, peak_bytes: usize) {
+        self.tuned_bytes = self.tuned_bytes.max(BUFFER_PER_PEAK * peak_bytes);
+    }
 }
 
 /// A change of a buffer's size.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Resize {
     Cap(usize),
-    /// Lets the kernel tune it again. A kernel that cannot do so gets this size instead.
+    /// Restores this size, and lets the kernel tune the buffer again.
     Uncap(usize),
 }
 
@@ -49,14 +68,27 @@ impl Shares {
     /// Decides about a buffer that has this size now.
     pub(super) fn decide(self, buffer: Buffer, size_bytes: usize, is_busy: bool) -> Option<Resize> {
         let allowed_bytes = self.base_bytes + if is_busy { self.share_of(buffer) } else { 0 };
-        let is_contended = self.grown_bytes > self.budget_bytes / 2 || self.base_bytes < BASE_BYTES;
 
         // The margins are hysteresis: a smaller receive buffer drops packets that its window had allowed.
-        if is_contended && size_bytes > allowed_bytes + allowed_bytes / 4 {
+        if self.is_contended() && size_bytes > allowed_bytes + allowed_bytes / 4 {
             return Some(Resize::Cap(allowed_bytes));
         }
-        let has_more_room = buffer.cap_bytes.is_some_and(|cap_bytes| allowed_bytes >= 2 * cap_bytes);
-        has_more_room.then_some(Resize::Uncap(allowed_bytes))
+        let cap_bytes = buffer.cap_bytes?;
+
+        let others_bytes = self.grown_bytes - buffer.grown_bytes;
+        let restored = Self { grown_bytes: others_bytes + buffer.tuned_bytes.saturating_sub(BASE_BYTES), ..self };
+        let fits_uncapped = buffer.tuned_bytes <= allowed_bytes || (is_busy && !restored.is_contended());
+        if fits_uncapped && !buffer.stays_capped {
+            return Some(Resize::Uncap(buffer.tuned_bytes));
+        }
+        if allowed_bytes >= 2 * cap_bytes {
+            return Some(Resize::Cap(allowed_bytes));
+        }
+        None
+    }
+
+    fn is_contended(self) -> bool {
+        self.grown_bytes > self.budget_bytes / 2 || self.base_bytes < BASE_BYTES
     }
 
     fn share_of(self, buffer: Buffer) -> usize {
@@ -78,7 +110,11 @@ mod tests {
     }
 
     fn grown(mib: usize) -> Buffer {
-        Buffer { grown_bytes: mib * MIB, is_sharer: true, cap_bytes: None }
+        Buffer { grown_bytes: mib * MIB, is_sharer: true, ..Buffer::default() }
+    }
+
+    fn capped(cap_bytes: usize, tuned_bytes: usize) -> Buffer {
+        Buffer { cap_bytes: Some(cap_bytes), tuned_bytes, ..grown(cap_bytes / MIB) }
     }
 
     #[test]
@@ -102,10 +138,49 @@ mod tests {
         assert_eq!([1448, 9000, 32_768].map(decide), [Some(Resize::Cap(LEAST_BYTES)), Some(Resize::Cap(36_000)), None]);
     }
 
+    /// The cap was only removed, and Linux never grew the buffer again. A producer fell from 28 to 3 MiB/s.
     #[test]
-    fn a_capped_buffer_grows_again_once_the_others_have_left() {
-        let capped = Buffer { cap_bytes: Some(2 * MIB), ..grown(2) };
-        assert_eq!(shares(20, 30).decide(capped, 2 * MIB, true), None);
-        assert_eq!(shares(2, 1).decide(capped, 2 * MIB, true), Some(Resize::Uncap(BASE_BYTES + 32 * MIB)));
+    fn a_capped_buffer_gets_its_size_back_once_it_is_busy() {
+        let buffer = capped(BASE_BYTES, 6 * MIB);
+        assert_eq!(shares(30, 0).decide(buffer, BASE_BYTES, false), None);
+        assert_eq!(shares(30, 1).decide(buffer, BASE_BYTES, true), Some(Resize::Uncap(6 * MIB)));
+    }
+
+    #[test]
+    fn a_restored_buffer_is_larger_than_the_peak_during_its_cap() {
+        let mut buffer = capped(BASE_BYTES, 170_000);
+        buffer.note_peak(200_000);
+        assert_eq!(shares(0, 1).decide(buffer, BASE_BYTES, true), Some(Resize::Uncap(600_000)));
+    }
+
+    #[test]
+    fn a_cap_rises_with_its_share_until_the_old_size_fits() {
+        let decide = |shares: Shares| shares.decide(capped(2 * MIB, 6 * MIB), 2 * MIB, true);
+        assert_eq!(decide(shares(50, 31)), None);
+        assert_eq!(decide(shares(40, 15)), Some(Resize::Cap(BASE_BYTES + 4 * MIB)));
+        assert_eq!(decide(shares(40, 7)), Some(Resize::Uncap(6 * MIB)));
+    }
+
+    /// Many connections that needed little kept the shares small, and so a cap stayed while the budget was free.
+    #[test]
+    fn a_cap_ends_whatever_the_share_if_half_of_the_budget_stays_free() {
+        let decide = |shares: Shares| shares.decide(capped(MIB, 6 * MIB), MIB, true);
+        assert_eq!(decide(shares(27, 100)), Some(Resize::Uncap(6 * MIB)));
+        assert_eq!(decide(shares(28, 100)), None);
+    }
+
+    /// A cap above half of the base size never ended for an idle buffer, because its share could not double.
+    #[test]
+    fn an_idle_buffer_gets_its_base_size_back_after_a_shortage() {
+        let decide = |shares: Shares| shares.decide(capped(100_000, BASE_BYTES), 100_000, false);
+        assert_eq!(decide(Shares { base_bytes: 100_000, ..shares(0, 0) }), None);
+        assert_eq!(decide(shares(0, 0)), Some(Resize::Uncap(BASE_BYTES)));
+    }
+
+    #[test]
+    fn a_cap_that_the_kernel_cannot_remove_follows_the_share() {
+        let buffer = Buffer { stays_capped: true, ..capped(BASE_BYTES, BASE_BYTES) };
+        assert_eq!(shares(0, 0).decide(buffer, BASE_BYTES, false), None);
+        assert_eq!(shares(0, 1).decide(buffer, BASE_BYTES, true), Some(Resize::Cap(BASE_BYTES + 32 * MIB)));
     }
 }

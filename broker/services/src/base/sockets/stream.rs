@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 
 use super::SocketBuffers;
 use super::shares::BASE_BYTES;
-use crate::base::limits::SMALL_BYTES;
+use crate::base::limits::{SHORTAGE_STALL, SMALL_BYTES, WRITE_STALL};
 use crate::base::memory;
 use crate::base::platform::{self, Direction};
 
@@ -81,9 +81,13 @@ fn length_of(slices: &[IoSlice<'_>]) -> usize {
 impl Drop for ClientSocket {
     fn drop(&mut self) {
         self.buffers.lock().close();
-        // The kernel would keep the unfinished response for minutes, and charge it to this process. A failure does no other harm.
+        // The kernel would keep unsent bytes for minutes, and charge them to this process. Failures do no other harm.
         if self.is_blocked {
             let _ = rustix::net::sockopt::set_socket_linger(&self.stream, Some(Duration::ZERO));
+        } else {
+            // The buffer may hold a complete response, which a client that keeps reading has to get.
+            let stall = if memory::current().is_short() { SHORTAGE_STALL } else { WRITE_STALL };
+            let _ = platform::limit_retransmission(&self.stream, stall);
         }
     }
 }
