@@ -46,7 +46,7 @@ fn fill_and_lose(cluster: &mut Cluster, partitions: i32) -> String {
 }
 
 /// Waits until the bucket has all that the cluster has now.
-pub(crate) fn wait_for_backup(cluster: &Cluster) {
+fn wait_for_backup(cluster: &Cluster) {
     let called = Instant::now();
     for node in 0..NODES {
         let mut wire = Wire::connect(cluster.process(node).kafka()).expect("connects");

@@ -43,8 +43,8 @@ from steps import (
     write_values,
 )
 
-OLD_RELEASE = ROOT / "target/released/d7336341/highwater"
-LAST_RELEASE = "5c6356fd"
+LAST_RELEASE = "a2328299"
+LAST_PROGRAM = ROOT / f"target/released/{LAST_RELEASE}/highwater"
 
 
 def bad_day() -> None:
@@ -109,13 +109,13 @@ def shows_new_certificate(ordinal: int) -> bool:
 
 
 def upgrade() -> None:
-    add_image("old", OLD_RELEASE)
-    run(f"{OLD_RELEASE} generate kubernetes --image {IMAGE}:old --share-hosts | kubectl apply -f -")
+    add_image("old", LAST_PROGRAM)
+    run(f"{LAST_PROGRAM} generate kubernetes --image {IMAGE}:old --share-hosts | kubectl apply -f -")
     run(f"kubectl wait --for jsonpath=.status.readyReplicas=3 statefulset/highwater --timeout {TIMEOUT_S}s")
     from_manual(HEALTHY)
 
     with checked_load(PLAIN, PLAIN) as load:
-        with step("from the manifests of d7336341 to the chart", load), each_pod_restarts_alone():
+        with step(f"from the manifests of {LAST_RELEASE} to the chart", load), each_pod_restarts_alone():
             write_values()
             from_manual(APPLY + " --take-ownership --force-conflicts")
         assert all(pod(ordinal, ".spec.containers[0].image") == f"{IMAGE}:new" for ordinal in range(3))
@@ -123,7 +123,7 @@ def upgrade() -> None:
 
 
 def old_chart() -> None:
-    add_image("last", ROOT / f"target/released/{LAST_RELEASE}/highwater")
+    add_image("last", LAST_PROGRAM)
     run(f"mkdir last; git -C {ROOT} archive {LAST_RELEASE}:broker/chart | tar -x -C last")
     write_values(image={"repository": IMAGE, "tag": "last"}, tls={"enabled": True}, settings={"num.partitions": 2})
     from_manual(CERTIFICATE, SECRET)
@@ -132,7 +132,8 @@ def old_chart() -> None:
 
     # --reuse-values leaves out the defaults of all new values.
     with checked_load(TLS, TLS) as load:
-        with step(f"from the chart of {LAST_RELEASE}, with its values and its image", load), each_pod_restarts_alone():
+        # The pods restart only if the chart has changed their template.
+        with step(f"from the chart of {LAST_RELEASE}, with its values and its image", load):
             run("helm upgrade highwater broker/chart --reuse-values --wait --wait-for-jobs --timeout 9m")
         with step("to the new image", load), each_pod_restarts_alone():
             run(APPLY + " --set image.tag=new")

@@ -131,11 +131,30 @@ fn data_of_the_first_release_is_complete() {
     let process = Process::start(&start);
     check(&process);
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
-    assert!(status().contains(r#""level":1,"#), "it could return to the old release: {}", status());
+    assert!(status().contains(r#""level":16,"#), "it could return to the previous release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
     assert!(status().contains(r#""level":17,"#), "{}", status());
     assert!(run(&process, &["cluster", "upgrade", "status"]).contains("share.version is at level 2"));
     run(&process, &["user", "create", "orders"]);
+}
+
+/// At level 1, `authorizer.class.name` had no effect. A higher level would lock out every client, because there is no
+/// ACL.
+#[test]
+fn a_level_that_would_begin_to_enforce_acls_needs_consent() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    for (enforces, shows_topics) in [("true", false), ("false", true)] {
+        let dir = unpacked("7cc6982");
+        let settings = [authorizer, ("log.retention.ms", "-1"), ("security.enforce", enforces)];
+        let without_consent = Start { dir: dir.path(), settings: &settings[..2], kafka: any_port() };
+        // The second start shows that the first one has raised nothing.
+        for _ in 0..2 {
+            Process::start_rejected(&without_consent, "it needs your consent");
+        }
+
+        let process = Process::start(&Start { settings: &settings, ..without_consent });
+        assert_eq!(run(&process, &["topic", "list"]).contains("plain"), shows_topics, "security.enforce={enforces}");
+    }
 }
 
 /// Clients log in at the second listener.
@@ -384,19 +403,11 @@ fn a_share_group_that_consume_creates_below_level_17_reads_committed_records() {
 }
 
 #[test]
-fn tiering_begins_once_the_upgrade_from_level_7_is_finished() {
+fn data_of_level_7_can_be_tiered_at_once() {
     let dir = unpacked("level-7");
     std::fs::create_dir(dir.path().join("bucket")).expect("creates");
     let process = start_with_bucket(dir.path(), "data");
     let mut wire = Wire::connect(process.kafka()).expect("connects");
-    let rejected = calls::create_topic(&mut wire, "old", 1, &TIERED).expect("answers");
-    assert_eq!(rejected.err(), Some(ErrorCode::UnsupportedVersion));
-    assert!(run(&process, &["cluster", "upgrade", "status"]).contains("to allow tiered storage and backups"));
-    let health = Command::new(binary()).args(["cluster", "health", "-b", &process.kafka().to_string()]).output();
-    let health = String::from_utf8(health.expect("the command runs").stdout).expect("the output is text");
-    assert!(health.contains("highwater.version is below 8"), "{health}");
-
-    run(&process, &["cluster", "upgrade", "finish", "--yes"]);
     calls::create_topic(&mut wire, "old", 1, &TIERED).expect("answers").expect("creates");
     produce_lines(&process, "old", "a\n");
     wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 1);
@@ -939,19 +950,11 @@ fn the_journal_of_level_10_is_found_moved_and_never_forgotten() {
     assert_eq!(values(&process, "t"), "0 a, 1 b, 2 c, 3 d");
 }
 
-/// The previous release would not find the journal.
 #[test]
-fn the_journal_moves_once_the_upgrade_from_level_7_is_finished() {
+fn the_journal_of_level_7_moves() {
     let (dir, journal) = (unpacked("level-7"), tempfile::tempdir().expect("a directory"));
     let (data, journal) = (dir.path().join("data"), journal.path().to_str().expect("text"));
-    let serve = ["serve", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "-D"];
-    let setting = format!("log.journal.dir={journal}");
-    let refused = Command::new(binary()).args(serve).args([&setting, "--dir"]).arg(&data).output().expect("runs");
-    let text = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && text.contains("run `highwater cluster upgrade finish`"), "{text}");
-
     let process = Process::start(&Start { dir: &data, settings: &[], kafka: any_port() });
-    run(&process, &["cluster", "upgrade", "finish", "--yes"]);
     let topics = run(&process, &["topic", "list"]);
     assert!(process.stop().success());
     let process = Process::start(&Start { dir: &data, settings: &[("log.journal.dir", journal)], kafka: any_port() });

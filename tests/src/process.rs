@@ -145,6 +145,12 @@ impl Process {
         Starting::begin(wrapper, &start.arguments()).ready()
     }
 
+    /// Starts a broker that must log this reason instead of becoming ready. It keeps waiting, so it is killed then.
+    pub fn start_rejected(start: &Start<'_>, reason: &str) {
+        let starting = Starting::begin(&[], &start.arguments());
+        assert!(starting.wait_for_rejection(reason), "the broker does not become ready, and logs: {reason}");
+    }
+
     /// Starts a broker and kills it after this time, most likely during recovery.
     pub fn start_to_be_killed(start: &Start<'_>, after: Duration) {
         Self::start_to_be_stopped(start, after, || {});

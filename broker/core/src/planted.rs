@@ -26,7 +26,6 @@ highwater_protocol::plantable! {
     InitRepeatsEnd: "InitProducerId returns the epoch that an EndTxn has already returned",
     TopicsMatchedByName: "a coordinator confuses a new topic with the deleted one of the same name",
     TransactionAcknowledgedEarly: "a transactional batch with acks=1 is acknowledged before it is committed",
-    TransactionsBeforeUpgrade: "transactions are allowed before every node supports them",
     OldConnectionCounts: "a request of the older protocol counts although its client has opened a newer connection",
     HangingNotCheckedAgain: "a transaction is aborted as hanging although it began after the coordinators were asked",
     SettledBeforeSave: "an acknowledgement is confirmed before the coordinator has stored it",
@@ -48,7 +47,6 @@ highwater_protocol::plantable! {
     EveryUploadCounts: "every upload of a segment gets a row",
     OldJobCounts: "a job that began in an earlier term may add its row",
     SnapshotWithoutRows: "a replica that starts from a snapshot has no rows",
-    TieringBeforeUpgrade: "a topic is tiered before all nodes know the commands for that",
     CutRowDropped: "a row is dropped when the log start moves into its object",
     AbortedRecordsCopied: "a mirror copies the records of aborted transactions",
     CopiesHaveProducers: "a mirrored partition keeps the producers and transactions of its source",
@@ -62,5 +60,4 @@ highwater_protocol::plantable! {
     SourceEpochCommitted: "a copied offset keeps the source's leader epoch",
     CopiedOffsetNotCapped: "a copied offset may lie above the end of a promoted partition",
     CopyReplacesCommit: "a copied offset replaces one that a client has committed here",
-    MirrorBeforeUpgrade: "a mirror is created before all nodes know the commands for that",
 }

@@ -11,11 +11,9 @@ use tokio::time::sleep;
 
 use super::limits::SECRET_CHECK;
 
-/// Creates the secret if the cluster has none and all its brokers can store it. The controller keeps the first one that
-/// it gets.
+/// Creates the secret if the cluster has none. The controller keeps the first one that it gets.
 pub(crate) async fn create(shell: &Arc<Shell>) {
-    let image = shell.image();
-    if !image.has_security() || image.security.secret.is_some() {
+    if shell.image().security.secret.is_some() {
         return;
     }
     let mut secret = [0; SECRET_BYTES];
@@ -28,7 +26,7 @@ pub(crate) async fn create(shell: &Arc<Shell>) {
     drop(reply.await);
 }
 
-/// Waits until the cluster has a secret: its brokers may still be of an older release.
+/// Tries again until the cluster has a secret.
 pub(crate) async fn ensure(shell: Arc<Shell>) {
     while shell.image().security.secret.is_none() {
         create(&shell).await;

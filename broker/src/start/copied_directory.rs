@@ -37,7 +37,7 @@ async fn check(shell: &Arc<Shell>) -> io::Result<()> {
     }
 
     // The ids come first, so that a crash in between skips them twice, and not never.
-    if !noted.is_empty() && shell.image().has_histories() {
+    if !noted.is_empty() {
         tracing::info!("the data directory is a copy; skipping the ids that its original may have given out");
         while make_step(shell, Step::skip_ids(UsedIds::default(), random())).await.is_err() {
             tokio::time::sleep(CONTROLLER_CHECK).await;

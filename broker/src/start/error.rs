@@ -30,12 +30,6 @@ pub enum StartError {
     /// The node failed to open its data.
     #[error(transparent)]
     Node(#[from] NodeError),
-    /// Nobody could log in, because the cluster cannot store users yet.
-    #[error(
-        "tls.dir needs highwater.version 2, because clients log in; start the nodes without tls.dir or with \
-         security.enforce=false, run `highwater cluster upgrade finish`, and restart them with tls.dir"
-    )]
-    Level,
     /// A thread cannot be started.
     #[error("cannot start a thread: {0}")]
     Thread(std::io::Error),

@@ -14,10 +14,9 @@ use tokio::time::{sleep, timeout};
 
 use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
 
-/// Creates all configured users, and waits a moment for them. The task that it returns waits for brokers of an older release, which
-/// cannot store users.
+/// Creates all configured users, and waits a moment for them. The task that it returns goes on if that took
+/// longer.
 pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
-    let can_store = shell.image().has_security();
     let this = Arc::clone(shell);
     let mut creation = tokio::spawn(async move {
         for (user, password) in &this.config.security.first_users {
@@ -29,13 +28,7 @@ pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
             }
         }
     });
-    if can_store {
-        drop(timeout(FIRST_TOPICS_WAIT, &mut creation).await);
-    } else if !shell.config.security.first_users.is_empty() {
-        tracing::warn!(
-            "the configured users are created once all nodes have this release and `highwater cluster upgrade finish` was run"
-        );
-    }
+    drop(timeout(FIRST_TOPICS_WAIT, &mut creation).await);
     creation
 }
 
@@ -46,9 +39,6 @@ fn exists(shell: &Shell, user: &str) -> bool {
 /// Creates a user, unless another broker does at the same time: all get the same password. Returns false if the caller
 /// has to try again.
 async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> bool {
-    if !shell.image().has_security() {
-        return false;
-    }
     let password = password.clone();
     let derived = spawn_blocking(move || {
         ScramMechanism::ALL.map(|mechanism| (mechanism, credential(mechanism, password.text())))

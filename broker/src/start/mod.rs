@@ -187,7 +187,6 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
     let audit_thread = shell.audit.start(shell.config.node_id).map_err(StartError::Thread)?;
 
     wait_until_ready(&shell.node).await?;
-    check_security_level(&shell)?;
     let banner = Banner::new(&shell, kafka.advertised, http_address, registry_address);
     copied_directory::skip_ids_if_copied(&shell).await;
     create_first_state(&shell, &mut tasks).await;
@@ -298,12 +297,25 @@ fn start_threads(node_threads: &NodeThreads, shell: &Shell) -> std::io::Result<V
     Ok(threads)
 }
 
-/// A single node is ready at once. In a cluster, a node waits for a controller.
+/// A single node is usually ready at once. In a cluster, a node waits for a controller. With old data, it may also have
+/// to wait until the feature level can be raised.
 async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
     let mut last_notice = tokio::time::Instant::now();
+    let mut last_obstacle = None;
     while !node.is_ready() {
-        if last_notice.elapsed() >= WAITING_NOTICE {
+        let obstacle = node.base_level_obstacle();
+        let is_notice_due = last_notice.elapsed() >= WAITING_NOTICE;
+        if let Some(reason) = &obstacle
+            && (is_notice_due || obstacle != last_obstacle)
+        {
+            tracing::warn!(reason, "waiting for a higher feature level");
+        }
+        last_obstacle = obstacle;
+
+        if is_notice_due {
             last_notice = tokio::time::Instant::now();
+        }
+        if is_notice_due && (last_obstacle.is_none() || node.controller_node().is_none()) {
             tracing::info!(
                 "still waiting for the controller, which needs a majority of the nodes: start the nodes that are down. If most \
                  nodes have lost their data directories, see `highwater recover-cluster --help`"
@@ -314,21 +326,6 @@ async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
             return Err(error.into());
         }
         tokio::time::sleep(READY_CHECK).await;
-    }
-    Ok(())
-}
-
-/// Checks that the cluster can store the users and ACLs that this node is to enforce.
-fn check_security_level(shell: &Shell) -> Result<(), StartError> {
-    let config = &shell.config;
-    if config.security.has_acls && !config.security.reports_only && shell.image().lacks_security() {
-        if config.tls.is_some() {
-            return Err(StartError::Level);
-        }
-        tracing::warn!(
-            "authorizer.class.name has no effect yet, and all clients may do everything; ACLs decide once all nodes have this \
-             release and `highwater cluster upgrade finish` was run"
-        );
     }
     Ok(())
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use highwater_core::config::declared::broker::{
     ADVERTISED_LISTENERS, BROKER_ID, LISTENERS, LOG_CLEANER_DEDUPE_BUFFER_SIZE, LOG_DIR, LOG_DIRS, NODE_ID,
 };
+use highwater_core::config::declared::security::SECURITY_ENFORCE;
 use highwater_core::config::declared::tiering::REMOTE_CACHE_BYTES;
 use highwater_core::config::{Setting, Settings};
 use highwater_core::controller::registration::Registration;
@@ -49,6 +50,8 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
         memory_bytes: available_bytes(),
         majority_time: clocks.majority_time(),
+        // Either value of the setting is a decision about ACLs. Its default is none.
+        lacks_consent_to_acls: config.security.has_acls && !SECURITY_ENFORCE.is_set(&config.kafka_settings),
         static_config: Arc::new(settings_in_use(config, kafka)),
         registration: Registration {
             rack: config.rack.clone(),

@@ -30,8 +30,6 @@ pub struct NodeBucket {
     pub url: Option<String>,
     /// Whether a topic is tiered, backups are on, or the cluster is being restored.
     pub is_needed: bool,
-    /// Whether the cluster's `highwater.version` allows tiered storage and backups.
-    pub has_feature_level: bool,
     /// Why the node cannot use the bucket.
     pub problem: Option<String>,
     /// Which cluster may change the objects.
@@ -165,7 +163,6 @@ fn bucket_of(bucket: DescribedBucket) -> NodeBucket {
     NodeBucket {
         url: bucket.url,
         is_needed: bucket.is_needed,
-        has_feature_level: bucket.has_feature_level,
         problem: bucket.problem,
         owner,
         origins: bucket.foreign_origins,

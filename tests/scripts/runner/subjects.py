@@ -28,7 +28,7 @@ PYTHON = "target/interop/venv/bin/python -B"
 SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
-OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341", "5c6356fd", "b154004a", "a4d44f9f", "a2328299"]
+BUILD_PREVIOUS_RELEASE = f"{OTHER_CHECKOUT} tests/scripts/old-release a2328299"
 PIPELINES = ["logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
 ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell values".split()
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
@@ -101,7 +101,7 @@ SUBJECTS = [
     Subject(
         "upgrade",
         [f"tests/scripts/binaries {UPGRADE}"],
-        [*(f"{OTHER_CHECKOUT} tests/scripts/old-release {commit}" for commit in OLD_RELEASES), f"tests/scripts/binaries --threads 1 {UPGRADE}"],
+        [BUILD_PREVIOUS_RELEASE, f"tests/scripts/binaries --threads 1 {UPGRADE}"],
     ),
     Subject("restore", [f"tests/scripts/binaries {RESTORE}"], [f"tests/scripts/binaries --threads 1 {RESTORE}"]),
     Subject(
@@ -158,8 +158,7 @@ SUBJECTS = [
         "kubernetes",
         ["tests/kubernetes/check-files"],
         [
-            f"{OTHER_CHECKOUT} tests/scripts/old-release d7336341",
-            f"{OTHER_CHECKOUT} tests/scripts/old-release 5c6356fd",
+            BUILD_PREVIOUS_RELEASE,
             "tests/kubernetes/check-files && tests/kubernetes/run",
         ],
         install="tests/kubernetes/install --helm",

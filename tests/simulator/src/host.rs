@@ -339,6 +339,7 @@ impl Host {
             scrub_pause_ms: 0,
             memory_bytes: self.memory_bytes,
             majority_time: Arc::default(),
+            lacks_consent_to_acls: false,
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {
                 listeners: vec![listener],

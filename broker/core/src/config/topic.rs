@@ -101,8 +101,6 @@ pub struct TopicConfig {
     pub producer_expiration_ms: u64,
     /// The mirror that copies the topic, until it is promoted.
     pub mirror: Option<MirrorConfig>,
-    /// Whether `highwater.version` allows time marks, and with them more producers.
-    pub has_time_marks: bool,
     /// Whether `highwater.version` promises that every leader validates the records of produced batches.
     pub has_validated_batches: bool,
     /// The limits of its prefixes, the shortest prefix first.
@@ -173,7 +171,6 @@ impl TopicConfig {
             tiering: TieringConfig::of(topic),
             producer_expiration_ms: PRODUCER_ID_EXPIRATION_MS.unsigned(&broker),
             mirror: None,
-            has_time_marks: false,
             has_validated_batches: false,
             disk_limits: Vec::new(),
         }

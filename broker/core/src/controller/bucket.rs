@@ -12,7 +12,6 @@ use uuid::Uuid;
 use super::Reply;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic, uuid_of};
-use super::tiering::check_level;
 use super::uptime::{Uptime, UptimeStep};
 use crate::config::Settings;
 use crate::rejection::Rejection;
@@ -152,7 +151,7 @@ pub enum BucketEdit {
     /// Add this token, because a copy of the disks has written to the folder.
     #[prost(fixed64, tag = "6")]
     ShutOut(u64),
-    /// Raise both numbers to these. This and the next need `highwater.version` 11.
+    /// Raise both numbers to these.
     #[prost(message, tag = "7")]
     Advance(History),
     /// Treat the topic with this id as deleted, if only a left history has it.
@@ -331,7 +330,7 @@ pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> 
 }
 
 pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Reply) {
-    match check_level(image).and_then(|()| change_of(image, edit)) {
+    match change_of(image, edit) {
         Ok(change) => (vec![change.into()], Reply::Accepted),
         Err(Rejection { code, message }) => (Vec::new(), Reply::Rejected { code, message }),
     }
@@ -370,7 +369,6 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
         }
         BucketEdit::Emptied(id) => BucketChange::Emptied(id),
         BucketEdit::Advance(requested) => {
-            image.check_histories()?;
             let present = image.bucket.history;
             BucketChange::History(History {
                 number: present.number.max(requested.number),

@@ -84,7 +84,7 @@ pub(super) enum Kind {
     Partition(ChangedPartition),
     #[prost(int32, tag = "12")]
     BrokerRemoved(i32),
-    /// A new or changed credential of a user. This and all below need `highwater.version` 2 or more.
+    /// A new or changed credential of a user.
     #[prost(message, tag = "13")]
     Credential(CredentialChange),
     #[prost(message, tag = "14")]
@@ -100,7 +100,7 @@ pub(super) enum Kind {
     SecurityEpoch(u64),
     #[prost(message, tag = "19")]
     ClusterSecret(SecretChange),
-    /// A new or changed node in the list of nodes. This and all below need `highwater.version` 4.
+    /// A new or changed node in the list of nodes.
     #[prost(message, tag = "20")]
     Node(NodeEntry),
     #[prost(int32, tag = "21")]
@@ -115,29 +115,25 @@ pub(super) enum Kind {
     MoveEnded(Move),
     #[prost(bool, tag = "25")]
     WantsBalance(bool),
-    /// A new or changed subscription. This and all below need `highwater.version` 6.
+    /// A new or changed subscription.
     #[prost(message, tag = "26")]
     Subscription(Box<SubscriptionChange>),
     #[prost(string, tag = "27")]
     SubscriptionDeleted(String),
-    /// This needs `highwater.version` 7.
     #[prost(message, tag = "28")]
     Registry(RegistryChange),
-    /// This needs `highwater.version` 8.
     #[prost(message, tag = "29")]
     Bucket(StoredBucketChange),
     #[prost(message, tag = "30")]
     Restore(RestoreState),
-    /// This needs `highwater.version` 9.
     #[prost(message, tag = "31")]
     Mirror(StoredMirrorChange),
-    /// Replaces all findings. This needs `highwater.version` 11.
+    /// Replaces all findings.
     #[prost(message, tag = "32")]
     Findings(KeptFindings),
-    /// Replaces the limits of a prefix. This needs `highwater.version` 15.
+    /// Replaces the limits of a prefix.
     #[prost(message, tag = "33")]
     Limits(PrefixLimits),
-    /// This and the next two need `highwater.version` 15.
     #[prost(message, tag = "35")]
     GroupMember(MemberChange),
     #[prost(message, tag = "36")]

@@ -13,18 +13,16 @@ use highwater_protocol::message::{
 };
 
 use super::change::Change;
-use super::deletion::check_protection;
 use super::image::{Image, NO_NODE, ResourceType};
 use super::room::Room;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
-use super::{Reply, error_fields, prefix_limits, registry, tiering};
+use super::{Reply, error_fields, prefix_limits, tiering};
 use crate::config::declared::group::LETTER_TOPIC;
 use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
 use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};
 use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use crate::config::describe::{BrokerSettings, ResourceSettings};
-use crate::config::schema::SchemaRules;
 use crate::config::topic::{CleanupPolicy, check_together};
 use crate::config::{ConfigDef, ConfigType, Settings, live};
 use crate::rejection::Rejection;
@@ -250,9 +248,7 @@ fn config_changes(
     }
     if kind == ResourceType::Topic {
         check_together(&after).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
-        check_protection(image, &after)?;
         check_delay(image, &after, fixed)?;
-        check_validation(image, &after)?;
         tiering::check_topic(image, now, &after, fixed)?;
         prefix_limits::check_settings(image, update.resource, Some(now), &after, fixed)?;
     }
@@ -393,14 +389,6 @@ pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> 
         }
     }
     Ok(())
-}
-
-/// Rejects the validation of schemas as long as some broker would ignore it.
-pub(super) fn check_validation(image: &Image, topic: &Settings) -> Result<(), Rejection> {
-    if !SchemaRules::of(topic).validates() {
-        return Ok(());
-    }
-    registry::check_level(image).map_err(|error| Rejection::new(ErrorCode::UnsupportedVersion, error.message))
 }
 
 /// Rejects a default that would compact a topic that is tiered or has delayed delivery. As with [`check_delay`], the

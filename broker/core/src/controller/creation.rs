@@ -9,8 +9,7 @@ use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse};
 use uuid::Uuid;
 
 use super::change::{Change, Kind, PartitionChange, TopicChange};
-use super::configs::{check_delay, check_validation};
-use super::deletion::check_protection;
+use super::configs::check_delay;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{check_absent, check_free_name, check_name, duplicates};
@@ -213,9 +212,7 @@ fn new_topic(
         settings.insert(config.name.clone(), value);
     }
     check_together(&settings).map_err(|reason| Rejection::new(ErrorCode::InvalidConfig, reason))?;
-    check_protection(image, &settings)?;
     check_delay(image, &settings, fixed)?;
-    check_validation(image, &settings)?;
     tiering::check_topic(image, &Settings::new(), &settings, fixed)?;
 
     let (count, replication_factor) = match topic.assignments.iter().map(|assigned| assigned.broker_ids.len()).max() {

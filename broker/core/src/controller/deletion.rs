@@ -13,7 +13,6 @@ use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
 use super::{Reply, error_fields};
-use crate::config::Settings;
 use crate::config::declared::topic::DELETE_PROTECTION;
 use crate::rejection::Rejection;
 
@@ -122,17 +121,4 @@ fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a 
         ));
     }
     Ok(topic)
-}
-
-/// Checks that a topic gets protection only if no broker would ignore it. `false` is always allowed, because clients copy
-/// all settings from one topic to another.
-pub(super) fn check_protection(image: &Image, settings: &Settings) -> Result<(), Rejection> {
-    if image.has_operations() || !DELETE_PROTECTION.get(settings) {
-        return Ok(());
-    }
-    let what = "upgrade all brokers, then run `highwater cluster upgrade finish`";
-    Err(Rejection::new(
-        ErrorCode::UnsupportedVersion,
-        format!("{DELETE_PROTECTION}=true needs highwater.version 4: {what}"),
-    ))
 }

@@ -1,5 +1,8 @@
-//! Feature levels. The finalized levels of a cluster decide what its brokers may do and which formats they may write, so
-//! that brokers of two releases can run side by side.
+//! Feature levels. The finalized levels of a cluster decide what its brokers may do and which formats they may write,
+//! so that brokers of two releases can run side by side.
+//!
+//! No node runs a partition or serves a client below [`BASE_LEVEL`], so only the features above it need a check. A
+//! cluster at a lower level raises it at its start, and until then only the controller runs.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -10,54 +13,20 @@ use highwater_protocol::message::update_features_response::UpdatableFeatureResul
 use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
 use super::change::{Change, FeatureChange, Kind, LevelsChange};
-use super::image::Image;
+use super::image::{Broker, Image};
 use super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 /// The formats of peer messages and of files. Data stays in its format, so this level cannot be lowered.
 pub(super) const FORMATS: &str = "highwater.version";
-/// The level from which on users and ACLs can be stored. Older releases would skip them.
-pub(super) const SECURITY_LEVEL: i16 = 2;
-/// The level from which on transactions are possible. Older releases would take their records for plain ones.
-pub(super) const TRANSACTIONS_LEVEL: i16 = 3;
-/// The level from which on the controller keeps the list of nodes, and only some of them vote. Older releases would make all of them
-/// voters again.
-pub(super) const OPERATIONS_LEVEL: i16 = 4;
-/// The level from which on nodes remember how far each other's data directories have come, and a lost partition can start empty. Older
-/// releases would start on a directory that was refused.
-pub(super) const PROGRESS_LEVEL: i16 = 5;
-/// The level from which on coordinators store share groups, and the controller stores subscriptions. Older releases would leave
-/// them out of their snapshots.
-pub(super) const QUEUES_LEVEL: i16 = 6;
-/// The level from which on the controller stores schemas, and topics can validate them. Older releases would leave the former out
-/// of their snapshots, and ignore the latter.
-const REGISTRY_LEVEL: i16 = 7;
-/// The level from which on records go to a bucket. Older releases would skip the commands that list its objects.
-const TIERING_LEVEL: i16 = 8;
-/// The level from which on there are mirrors. Older releases would let clients write to their topics.
-const MIRRORS_LEVEL: i16 = 9;
-/// The level from which on a journal may be on another disk. Older releases refuse such a data directory.
-const JOURNAL_LEVEL: i16 = 10;
-/// The level from which on backups are never overwritten. Older releases would take them for garbage, and lack the steps of a
-/// recovery that came with them.
-const HISTORIES_LEVEL: i16 = 11;
-
-/// The level from which on the unfinished ranges of a queue may be records of their own. Older releases would take them for finished.
-const QUEUE_RANGES_LEVEL: i16 = 12;
-/// The level from which on a partition with many producers writes time marks, and remembers more of them. Older releases would leave
-/// the marks out of their snapshots, and reject all new producers.
-const TIME_MARKS_LEVEL: i16 = 13;
-/// The level from which on partitions have start points. Older releases would not keep them up to date.
-const START_POINTS_LEVEL: i16 = 13;
-/// The level from which on a deleted topic comes back with its groups, rows name cut transactions, and a restored standby knows which
-/// rights were copied. Older releases would drop all three.
-const WHOLE_RESTORES_LEVEL: i16 = 14;
-/// The level from which on the controller stores what teams need to share a cluster: limits, groups of users, logins and owners.
-/// Older releases would leave them out of their snapshots, and enforce none.
-const TEAMS_LEVEL: i16 = 15;
-/// The level from which on logins of browsers are renewed, and mirrors log in with tokens. Older releases would skip the renewals, and
-/// could not connect such a mirror.
-const PROVIDER_TOKENS_LEVEL: i16 = 16;
+/// The lowest level of `highwater.version` at which this release serves.
+pub const BASE_LEVEL: i16 = 16;
+/// The first level with ACLs. Below it, the releases that served a cluster allowed every client everything.
+const ACLS_LEVEL: i16 = 2;
+/// The first level with a list of nodes. Nodes register before the level is raised, beside releases without that list.
+pub(super) const NODE_LIST_LEVEL: i16 = 4;
+/// The first level at which the image has its position. A replay of an old log has to give the same image as then.
+pub(super) const POSITION_LEVEL: i16 = 6;
 /// The level from which on queues keep their failed records, and the groups that our tools create have defaults of
 /// their own. Older releases would leave the former out of their snapshots, and ignore the latter.
 const SAFE_QUEUES_LEVEL: i16 = 17;
@@ -144,42 +113,31 @@ impl Supported {
 }
 
 impl Image {
-    /// Whether all brokers remember how far each other's data directories have come.
-    pub fn has_progress(&self) -> bool {
-        self.has_formats(PROGRESS_LEVEL)
+    /// Returns the level of `highwater.version`, or `None` before the first broker has registered.
+    pub fn formats_level(&self) -> Option<i16> {
+        self.features.get(FORMATS).copied()
+    }
+
+    /// Whether `highwater.version` has reached [`BASE_LEVEL`], so that nodes may run partitions and serve clients.
+    pub fn has_base_level(&self) -> bool {
+        self.has_formats(BASE_LEVEL)
+    }
+
+    /// Whether the cluster is at a level at which it has never enforced ACLs, whatever its nodes' settings said.
+    pub fn predates_acls(&self) -> bool {
+        self.formats_level().is_some_and(|level| level < ACLS_LEVEL)
+    }
+
+    /// Returns the brokers that last registered with a release that does not support [`BASE_LEVEL`], fenced or not.
+    pub fn brokers_below_base_level(&self) -> impl Iterator<Item = i32> {
+        let is_too_old =
+            |broker: &&Broker| broker.supported.0.get(FORMATS).is_none_or(|levels| *levels.end() < BASE_LEVEL);
+        self.brokers.values().filter(is_too_old).map(|broker| broker.node_id)
     }
 
     /// Returns the level of `share.version` in force: 0 without queues, 1 with them, 2 with dead letters too.
     pub fn share_version(&self) -> i16 {
-        if !self.has_queue_formats() {
-            return 0;
-        }
         self.features.get(SHARE).copied().unwrap_or(0)
-    }
-
-    /// Whether all brokers know schemas.
-    pub fn has_registry(&self) -> bool {
-        self.has_formats(REGISTRY_LEVEL)
-    }
-
-    /// Whether all brokers know tiered storage and backups.
-    pub fn has_tiering(&self) -> bool {
-        self.has_formats(TIERING_LEVEL)
-    }
-
-    /// Whether all brokers know mirrors.
-    pub fn has_mirrors(&self) -> bool {
-        self.has_formats(MIRRORS_LEVEL)
-    }
-
-    /// Whether all brokers keep earlier backups.
-    pub fn has_histories(&self) -> bool {
-        self.has_formats(HISTORIES_LEVEL)
-    }
-
-    /// Rejects a request unless all brokers keep earlier backups.
-    pub fn check_histories(&self) -> Result<(), Rejection> {
-        self.check_formats(HISTORIES_LEVEL)
     }
 
     /// Whether all brokers keep the cluster's uptime.
@@ -189,15 +147,11 @@ impl Image {
 
     /// Rejects a request unless [`Self::has_uptime`].
     pub(super) fn check_uptime(&self) -> Result<(), Rejection> {
-        self.check_formats(UPTIME_LEVEL)
-    }
-
-    fn check_formats(&self, level: i16) -> Result<(), Rejection> {
-        if self.has_formats(level) {
+        if self.has_uptime() {
             return Ok(());
         }
         let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
-        Err(Rejection::new(ErrorCode::UnsupportedVersion, format!("this needs {FORMATS} {level}: {advice}")))
+        Err(Rejection::new(ErrorCode::UnsupportedVersion, format!("this needs {FORMATS} {UPTIME_LEVEL}: {advice}")))
     }
 
     /// Whether all brokers know the records with the partition counts of a group's topics.
@@ -205,51 +159,9 @@ impl Image {
         self.has_formats(PARTITION_COUNTS_LEVEL)
     }
 
-    /// Whether all brokers know the records of unfinished ranges.
-    pub(crate) fn has_queue_ranges(&self) -> bool {
-        self.has_formats(QUEUE_RANGES_LEVEL)
-    }
-
     /// Whether all brokers keep the failed records of queues, and know [`crate::queue::Origin::Tools`].
     pub fn has_safe_queues(&self) -> bool {
         self.has_formats(SAFE_QUEUES_LEVEL)
-    }
-
-    /// Whether all brokers restore groups with their topic, and know cut transactions and the copied rights of a restored standby.
-    pub fn has_whole_restores(&self) -> bool {
-        self.has_formats(WHOLE_RESTORES_LEVEL)
-    }
-
-    /// Whether all brokers make and verify a backup when they are asked to. That needs no finished upgrade.
-    pub fn has_backup_tasks(&self) -> bool {
-        self.brokers
-            .values()
-            .all(|broker| broker.supported.0.get(FORMATS).is_some_and(|levels| *levels.end() >= WHOLE_RESTORES_LEVEL))
-    }
-
-    /// Whether all brokers know limits, groups of users, logins and owners.
-    pub fn has_teams(&self) -> bool {
-        self.has_formats(TEAMS_LEVEL)
-    }
-
-    /// Rejects a request unless [`Self::has_teams`].
-    pub fn check_teams(&self) -> Result<(), Rejection> {
-        self.check_formats(TEAMS_LEVEL)
-    }
-
-    /// Whether all brokers renew logins, and know the tokens of mirrors.
-    pub fn has_provider_tokens(&self) -> bool {
-        self.has_formats(PROVIDER_TOKENS_LEVEL)
-    }
-
-    /// Rejects a request unless [`Self::has_provider_tokens`].
-    pub fn check_provider_tokens(&self) -> Result<(), Rejection> {
-        self.check_formats(PROVIDER_TOKENS_LEVEL)
-    }
-
-    /// Whether all brokers know start points.
-    pub fn has_start_points(&self) -> bool {
-        self.has_formats(START_POINTS_LEVEL)
     }
 
     /// Whether all brokers validate the records of every produced batch.
@@ -262,43 +174,31 @@ impl Image {
         self.has_formats(SECRET_URLS_LEVEL)
     }
 
-    /// Whether all brokers know time marks.
-    pub(crate) fn has_time_marks(&self) -> bool {
-        self.has_formats(TIME_MARKS_LEVEL)
-    }
-
-    /// Whether the cluster is known to be at a level without journals on other disks.
-    pub fn lacks_journal_links(&self) -> bool {
-        !self.brokers.is_empty() && !self.has_formats(JOURNAL_LEVEL)
-    }
-
-    /// Whether all brokers can store share groups and subscriptions.
-    pub(super) fn has_queue_formats(&self) -> bool {
-        self.has_formats(QUEUES_LEVEL)
-    }
-
     /// Whether `highwater.version` is finalized at this level or a higher one.
     pub(super) fn has_formats(&self, level: i16) -> bool {
-        self.features.get(FORMATS).is_some_and(|finalized| *finalized >= level)
+        self.formats_level().is_some_and(|finalized| finalized >= level)
     }
+}
+
+/// Returns the request that raises `highwater.version` to [`BASE_LEVEL`]. The controller of every release understands
+/// it, and rejects it unless all brokers support that level.
+pub fn raise_to_base_level() -> UpdateFeaturesRequest {
+    let update = FeatureUpdateKey {
+        feature: FORMATS.to_owned(),
+        max_version_level: BASE_LEVEL,
+        upgrade_type: UPGRADE,
+        ..FeatureUpdateKey::default()
+    };
+    UpdateFeaturesRequest { feature_updates: vec![update], ..UpdateFeaturesRequest::default() }
 }
 
 /// UpdateFeatures: makes all updates, or none.
 pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Change>, Reply) {
     let mut response = UpdateFeaturesResponse { error_message: None, ..UpdateFeaturesResponse::default() };
     let mut levels = image.features.clone();
-    let adds_queue_formats = request
-        .feature_updates
-        .iter()
-        .any(|update| update.feature == FORMATS && update.max_version_level >= QUEUES_LEVEL);
-    let has_queue_formats = image.has_queue_formats() || adds_queue_formats;
 
     for update in &request.feature_updates {
-        let mut verdict = check_update(image, &levels, update);
-        if verdict.is_ok() && update.feature == SHARE && update.max_version_level > 0 && !has_queue_formats {
-            verdict = Err(format!("It needs {FORMATS} {QUEUES_LEVEL}: run `highwater cluster upgrade finish`."));
-        }
-        if let Err(reason) = verdict {
+        if let Err(reason) = check_update(image, &levels, update) {
             let name = &update.feature;
             let level = update.max_version_level;
             let message = format!(

@@ -12,7 +12,7 @@ use super::change::{
     BrokerChange, Change, ChangedPartition, ConfigChange, FeatureChange, Kind, ListenerChange, LogEndChange,
     PartitionChange, SoleVoterChange, TopicChange,
 };
-use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
+use super::features::Supported;
 use super::findings::KeptFindings;
 use super::logins::Logins;
 use super::mirrors::Mirrors;
@@ -393,30 +393,6 @@ impl Image {
         self.subscriptions.iter().map(|(_, subscription)| subscription)
     }
 
-    /// Whether all brokers know users and ACLs.
-    pub fn has_security(&self) -> bool {
-        self.has_formats(SECURITY_LEVEL)
-    }
-
-    /// Whether the cluster still has a level without users and ACLs. An image that knows no level says no, so that nobody gets in
-    /// by mistake.
-    pub fn lacks_security(&self) -> bool {
-        !self.has_security() && self.features.contains_key(FORMATS)
-    }
-
-    /// Whether all brokers know transactions.
-    pub fn has_transactions(&self) -> bool {
-        if planted!(TransactionsBeforeUpgrade) {
-            return true;
-        }
-        self.has_formats(TRANSACTIONS_LEVEL)
-    }
-
-    /// Whether all brokers know the list of nodes, planned moves and `delete.protection`.
-    pub fn has_operations(&self) -> bool {
-        self.has_formats(OPERATIONS_LEVEL)
-    }
-
     /// Whether a broker is registered and not fenced.
     pub(super) fn is_alive(&self, node_id: i32) -> bool {
         self.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
@@ -464,7 +440,6 @@ impl Image {
         self.add_disk_limits(topic, &mut config);
         TopicConfig {
             mirror: self.mirrors.config(topic),
-            has_time_marks: self.has_time_marks(),
             has_validated_batches: self.has_validated_batches(),
             ..config
         }

@@ -195,7 +195,7 @@ impl Logins {
 }
 
 pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp) -> (Vec<Change>, Reply) {
-    let displaced = match image.check_teams().and_then(|()| image.logins.displaced_by(&login, now)) {
+    let displaced = match image.logins.displaced_by(&login, now) {
         Ok(displaced) => displaced,
         Err(rejection) => return (Vec::new(), rejected(rejection)),
     };
@@ -205,9 +205,6 @@ pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp) -> (Vec<C
 }
 
 pub(super) fn update(image: &Image, update: LoginUpdate) -> (Vec<Change>, Reply) {
-    if let Err(rejection) = image.check_provider_tokens() {
-        return (Vec::new(), rejected(rejection));
-    }
     if image.logins.updated(&update).is_none() {
         let message = "the login has ended, or another node renews it".to_owned();
         return (Vec::new(), rejected(Rejection::new(ErrorCode::InvalidUpdateVersion, message)));

@@ -226,6 +226,19 @@ impl Request {
     pub fn no_change() -> Self {
         Self::CreatePartitions(CreatePartitionsRequest::default())
     }
+
+    /// Whether the controller decides this request below [`features::BASE_LEVEL`]. Any other could store something
+    /// that the releases of the other nodes would skip.
+    pub fn works_below_base_level(&self) -> bool {
+        matches!(
+            self,
+            Self::RegisterBroker(_)
+                | Self::Fence { .. }
+                | Self::MembershipReported { .. }
+                | Self::UnregisterBroker(_)
+                | Self::UpdateFeatures(_)
+        )
+    }
 }
 
 /// The controller's answer.
@@ -382,7 +395,7 @@ impl ControllerMachine {
         for change in command.changes {
             image.fold(change);
         }
-        if image.has_queue_formats() {
+        if image.has_formats(features::POSITION_LEVEL) {
             image.position = ImagePosition { term: at.term.0, index: at.index.0.cast_signed() };
         }
     }

@@ -15,7 +15,6 @@ use super::bucket::Beginning;
 use super::change::{Change, Command, Kind};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
 use super::placement::initial_partition;
-use super::tiering::check_may_start_empty;
 use crate::rejection::Rejection;
 
 /// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
@@ -36,16 +35,6 @@ pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -
 
 /// Lets a partition start again without records.
 pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
-    if !image.has_progress() {
-        let message = "this needs highwater.version 5: upgrade all nodes, and run `highwater cluster upgrade finish`";
-        return (Vec::new(), Reply::Rejected { code: ErrorCode::UnsupportedVersion, message: message.to_owned() });
-    }
-    if let Some(topic) = image.topic_by_id(topic_id)
-        && let Err(Rejection { code, message }) = check_may_start_empty(image, &topic.name)
-    {
-        return (Vec::new(), Reply::Rejected { code, message });
-    }
-
     match begin_again(image, topic_id, index, raft_id, Beginning::default()) {
         Ok(changes) => (changes, Reply::Accepted),
         Err(Rejection { code, message }) => (Vec::new(), Reply::Rejected { code, message }),

@@ -4,7 +4,7 @@ use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
 use super::change::{Change, Kind};
-use super::features::Supported;
+use super::features::{NODE_LIST_LEVEL, Supported};
 use super::image::{Broker, Image, Listener, Partition, ReplicaId};
 use super::placement::{AvoidedNodes, initial_partition};
 use super::{Reply, missing_replicas, operations};
@@ -97,7 +97,7 @@ pub(super) fn register(image: &Image, registration: &Registration, avoided: &Avo
     if known.is_none_or(|known| known.is_fenced) {
         changes.extend(missing_replicas::changes(&joined, avoided));
     }
-    if joined.has_operations() {
+    if joined.has_formats(NODE_LIST_LEVEL) {
         changes.extend(operations::registered(&joined, registration, known.is_none()));
     }
     (changes, Reply::Registered { cluster_id, controllers })

@@ -22,20 +22,6 @@ impl Image {
     }
 }
 
-pub(super) fn check_level(image: &Image) -> Result<(), Rejection> {
-    if planted!(TieringBeforeUpgrade) {
-        return Ok(());
-    }
-    if image.has_tiering() {
-        return Ok(());
-    }
-    let what = "upgrade all nodes, then run `highwater cluster upgrade finish`";
-    Err(Rejection::new(
-        ErrorCode::UnsupportedVersion,
-        format!("tiered storage and backups need highwater.version 8: {what}"),
-    ))
-}
-
 /// Checks the settings that a topic gets in place of those that it has `now`.
 pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(ErrorCode::InvalidConfig, message));
@@ -51,13 +37,10 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
         return Ok(());
     }
 
-    if !was_tiered {
-        check_level(image)?;
-        if REMOTE_BUCKET.get(&image.broker_settings(NO_NODE, fixed)).is_none() {
-            return invalid(format!(
-                "{REMOTE_STORAGE_ENABLE}=true needs a bucket: set {REMOTE_BUCKET} to s3://NAME/PREFIX or file:///PATH"
-            ));
-        }
+    if !was_tiered && REMOTE_BUCKET.get(&image.broker_settings(NO_NODE, fixed)).is_none() {
+        return invalid(format!(
+            "{REMOTE_STORAGE_ENABLE}=true needs a bucket: set {REMOTE_BUCKET} to s3://NAME/PREFIX or file:///PATH"
+        ));
     }
     let config = image.config_with(after, NO_NODE, fixed);
     // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
@@ -102,11 +85,8 @@ pub(super) fn check_nodes(
 ) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(ErrorCode::InvalidRequest, message));
     for name in [REMOTE_BUCKET.name(), REMOTE_REGION.name(), REMOTE_BACKUP_MS.name()] {
-        if after.get(name).is_some_and(|value| now.get(name) != Some(value)) {
-            if !resource.is_empty() {
-                return invalid(format!("{name} is a setting of the whole cluster, not of node {resource}"));
-            }
-            check_level(image)?;
+        if after.get(name).is_some_and(|value| now.get(name) != Some(value)) && !resource.is_empty() {
+            return invalid(format!("{name} is a setting of the whole cluster, not of node {resource}"));
         }
     }
     if REMOTE_BUCKET.if_set(now) == REMOTE_BUCKET.if_set(after) {
@@ -131,16 +111,4 @@ pub(super) fn check_nodes(
         )),
         None => Ok(()),
     }
-}
-
-/// Rejects that a tiered partition starts empty while its objects would then be deleted.
-pub(super) fn check_may_start_empty(image: &Image, topic: &str) -> Result<(), Rejection> {
-    if !image.is_tiered(topic) || image.has_histories() {
-        return Ok(());
-    }
-    let message = format!(
-        "topic {topic} is tiered, and an empty partition would lose its records in the bucket. After `highwater cluster upgrade \
-         finish`, `highwater partition recover` brings them back"
-    );
-    Err(Rejection::new(ErrorCode::PolicyViolation, message))
 }

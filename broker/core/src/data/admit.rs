@@ -5,8 +5,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, stamp_log_append_time};
 
-use super::expiry::producer_limit;
-use super::limits::CROWDED_EXPIRATION_MS;
+use super::limits::{CROWDED_EXPIRATION_MS, MAX_PRODUCERS};
 use super::producers::SequenceCheck;
 use super::{Acks, BadRecord, BatchTransaction, DataMachine, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
@@ -146,14 +145,14 @@ impl DataMachine {
             self.rejected_at = Some(at.now);
             return reject(at_once, no_memory_for_producer(), Vec::new());
         }
-        if header.is_idempotent() && self.producers.is_crowded() {
-            let limit = producer_limit(at);
-            if !self.producers.has_room_for(header.producer_id, limit) {
-                self.rejected_at = Some(at.now);
-                self.producer_rejected_at = Some(at.now);
-                self.expire_soon_if_crowded(at.now);
-                return reject(at_once, too_many_producers(limit), Vec::new());
-            }
+        if header.is_idempotent()
+            && self.producers.is_crowded()
+            && !self.producers.has_room_for(header.producer_id, MAX_PRODUCERS)
+        {
+            self.rejected_at = Some(at.now);
+            self.producer_rejected_at = Some(at.now);
+            self.expire_soon_if_crowded(at.now);
+            return reject(at_once, too_many_producers(MAX_PRODUCERS), Vec::new());
         }
 
         let is_gap = matches!(verdict, SequenceCheck::Resumed | SequenceCheck::OutOfOrder { .. });

@@ -20,7 +20,6 @@ pub(super) struct Command {
     /// In force from this entry on: 0 is fsync, 1 is os.
     #[prost(int32, optional, tag = "3")]
     pub(super) flush_mode: Option<i32>,
-    /// This and all below need `highwater.version` 8.
     #[prost(message, optional, tag = "4")]
     pub(super) tier: Option<Tier>,
     /// Drops all rows.
@@ -28,7 +27,7 @@ pub(super) struct Command {
     pub(super) untiers: bool,
     #[prost(bool, tag = "6")]
     pub(super) ends_restore: bool,
-    /// This and all below need `highwater.version` 9. Each makes it a mirrored partition.
+    /// This and all below make it a mirrored partition.
     #[prost(message, optional, tag = "7")]
     pub(super) progress: Option<Progress>,
     #[prost(message, optional, tag = "8")]
@@ -37,7 +36,7 @@ pub(super) struct Command {
     pub(super) clears_stop: bool,
     #[prost(bool, tag = "10")]
     pub(super) ends_mirror: bool,
-    /// Makes this command a time mark: at least so long has passed since the previous one. Needs `highwater.version` 13.
+    /// Makes this command a time mark: at least so long has passed since the previous one.
     #[prost(uint64, optional, tag = "11")]
     pub(super) elapsed_ms: Option<u64>,
 }

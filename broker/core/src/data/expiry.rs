@@ -4,8 +4,7 @@ use highwater_protocol::ids::{Index, Monotonic, Timestamp};
 
 use super::command::Command;
 use super::limits::{
-    CROWDED_CHECK_MS, CROWDED_EXPIRATION_MS, EXPIRY_CHECK_MS, MAX_EXPIRED_PER_COMMAND, MAX_PRODUCERS,
-    MAX_PRODUCERS_BEFORE_UPGRADE, PRODUCER_LIMIT_WARNING_MS,
+    CROWDED_CHECK_MS, CROWDED_EXPIRATION_MS, EXPIRY_CHECK_MS, MAX_EXPIRED_PER_COMMAND, PRODUCER_LIMIT_WARNING_MS,
 };
 use super::producers::IdleRule;
 use super::{DataMachine, Reply};
@@ -60,15 +59,10 @@ impl DataMachine {
     /// Returns the time for the next time mark, if one is due.
     fn take_elapsed_ms(&mut self, at: &LeaderContext<'_>) -> Option<u64> {
         let elapsed_ms = at.now.0.saturating_sub(self.marked_at?.0);
-        if elapsed_ms < CROWDED_CHECK_MS || !at.config.has_time_marks {
+        if elapsed_ms < CROWDED_CHECK_MS {
             return None;
         }
         self.marked_at = Some(at.now);
         Some(elapsed_ms)
     }
-}
-
-/// Returns how many producers a partition may remember.
-pub(super) fn producer_limit(at: &LeaderContext<'_>) -> usize {
-    if at.config.has_time_marks { MAX_PRODUCERS } else { MAX_PRODUCERS_BEFORE_UPGRADE }
 }

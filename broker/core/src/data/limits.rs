@@ -2,8 +2,6 @@
 
 /// Most producers of a partition. Each costs memory until it has been idle for long, and a client may send any producer id.
 pub(super) const MAX_PRODUCERS: usize = 250_000;
-/// The same before `highwater.version` 13. With more, a leader of an older release would reject all new producers.
-pub(super) const MAX_PRODUCERS_BEFORE_UPGRADE: usize = 20_000;
 /// From this number of producers on, a partition is *crowded*: it removes them after a shorter idle time.
 pub(super) const CROWDED_PRODUCERS: usize = 10_000;
 

@@ -46,7 +46,6 @@ struct TestPartition {
     caught_up: usize,
     settings: BTreeMap<String, String>,
     expiration_ms: u64,
-    has_time_marks: bool,
     memory: MemoryRoom,
     /// The request that was decided last.
     token: Token,
@@ -66,7 +65,6 @@ impl TestPartition {
             caught_up: 1,
             settings: BTreeMap::new(),
             expiration_ms: 86_400_000,
-            has_time_marks: true,
             memory: MemoryRoom::Enough,
             token: Token(0),
             verifications: BTreeMap::new(),
@@ -77,7 +75,7 @@ impl TestPartition {
 
     fn config(&self) -> TopicConfig {
         let config = TopicConfig::of(&self.settings, BrokerSettings::at_start(&Default::default()));
-        TopicConfig { has_time_marks: self.has_time_marks, producer_expiration_ms: self.expiration_ms, ..config }
+        TopicConfig { producer_expiration_ms: self.expiration_ms, ..config }
     }
 
     fn last(&self) -> EntryId {

@@ -142,7 +142,7 @@ impl Restore {
             None if is_own && image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
             None => saved.objects().next().is_some(),
         };
-        let has_more = has_more || (image.has_histories() && self.begins_later(restored, &saved).await?);
+        let has_more = has_more || self.begins_later(restored, &saved).await?;
         Ok(has_more.then_some(NewerBackup { topic, folder, name }))
     }
 

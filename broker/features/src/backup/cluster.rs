@@ -176,7 +176,7 @@ impl Restore {
         let message =
             "These groups did not get their offsets, because this cluster has a group of another type with that id";
         report.warn_until_dismissed("groups_taken", message, taken);
-        if !report.findings.is_empty() && self.shell.image().has_histories() {
+        if !report.findings.is_empty() {
             make_step(&self.shell, Step::keep_findings(report.findings.clone())).await?;
         }
         if let Some(last) = last {
@@ -282,9 +282,7 @@ impl Restore {
         for topic in state.topics.iter().filter_map(|topic| image.topic(&topic.name)) {
             partitions.extend(partitions_of(topic));
         }
-        if image.has_backup_tasks() {
-            Task::new(TaskKind::Close).run(&self.shell, partitions).await;
-        }
+        Task::new(TaskKind::Close).run(&self.shell, partitions).await;
     }
 
     async fn topics_with_records(&self, image: &Image) -> Result<BTreeSet<String>, Rejection> {

@@ -34,7 +34,6 @@ impl Restore {
         let turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
-        image.check_histories()?;
         let candidate = choose(self.own_topics(), image.cluster_id, name, id, "the id")?;
         let topic_id = candidate.topic.uuid();
 
@@ -97,7 +96,7 @@ impl Restore {
 
     fn is_renewed(&self, topic: &str) -> bool {
         let image = self.shell.image();
-        let has_backups = self.shell.node.remote_config().backup_ms.is_some() && image.has_backup_tasks();
+        let has_backups = self.shell.node.remote_config().backup_ms.is_some();
         has_backups && !is_copy_disabled(&self.shell, &image, topic)
     }
 

@@ -189,7 +189,6 @@ impl Restore {
         let _turn = self.take_turn().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
-        image.check_histories()?;
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
         if !owned_clusters(&self.shell).contains(&cluster_id) {
             return Err(invalid(format!(

@@ -75,9 +75,6 @@ async fn back_up(
     if !matches!(timeout_at(deadline, ask_controller(shell, Request::no_change())).await, Ok(Ok(_))) {
         return all_failed("the controller did not answer");
     }
-    if !shell.image().has_backup_tasks() {
-        return all_failed("the cluster's upgrade is not finished");
-    }
 
     // The rest of the time is for the groups. They come last, because their consumers go on meanwhile.
     let partitions = partitions_by_id(shell, topic_ids.iter().copied());

@@ -38,9 +38,6 @@ impl Lineage {
     /// Returns the name of the next backup.
     pub(super) fn next_name(&mut self, shell: &Shell) -> BackupName {
         let image = shell.image();
-        if !image.has_histories() {
-            return BackupName::of_term(self.term);
-        }
         self.sequence = self.sequence.max(image.bucket.history.saved_state) + 1;
         BackupName {
             history: image.bucket.history.number,
@@ -54,12 +51,10 @@ impl Lineage {
     /// The same for a state that was just gathered. The controller commits the name first, so any log that has it has that state.
     pub(super) async fn next_state_name(&mut self, shell: &Arc<Shell>) -> Result<BackupName, Rejection> {
         let name = self.next_name(shell);
-        if !name.is_reused() {
-            // Another leader would take the command, and then seem to have written this state itself.
-            self.confirm_leadership(shell).await?;
-            let history = History { number: name.history, saved_state: name.sequence };
-            ask_controller(shell, Request::EditBucket(BucketEdit::Advance(history))).await?;
-        }
+        // Another leader would take the command, and then seem to have written this state itself.
+        self.confirm_leadership(shell).await?;
+        let history = History { number: name.history, saved_state: name.sequence };
+        ask_controller(shell, Request::EditBucket(BucketEdit::Advance(history))).await?;
         Ok(name)
     }
 
@@ -96,10 +91,8 @@ impl Lineage {
             );
             ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await?;
         }
-        if image.has_histories() {
-            leave(shell, bucket, newest).await?;
-            self.left = Some(newest);
-        }
+        leave(shell, bucket, newest).await?;
+        self.left = Some(newest);
         Ok(())
     }
 
@@ -139,17 +132,7 @@ impl Lineage {
     }
 
     /// Deletes the backups that are due.
-    pub(super) async fn sweep(
-        &self,
-        shell: &Shell,
-        bucket: &dyn Bucket,
-        index: &Index,
-        mut due: Vec<String>,
-    ) -> Result<(), Rejection> {
-        if !shell.image().has_histories() {
-            // A restore would prefer them to this leader's.
-            due.extend(index.keys_after(self.term.0));
-        }
+    pub(super) async fn sweep(&self, shell: &Shell, bucket: &dyn Bucket, due: Vec<String>) -> Result<(), Rejection> {
         if due.is_empty() {
             return Ok(());
         }

@@ -18,7 +18,6 @@ impl Restore {
     /// Returns how far the bucket has each partition of a topic, if it can take the partition's place.
     pub async fn ends(&self, name: &str) -> Result<Vec<BackedUpEnd>, Rejection> {
         let image = self.shell.image();
-        image.check_histories()?;
         let topic = image.topic(name).ok_or_else(no_topic)?;
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
         let ends = stream::iter(partitions).map(|partition| self.end(self.own_folder((topic.id, partition))));
@@ -33,7 +32,6 @@ impl Restore {
     /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
     pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<Request, Rejection> {
         let image = self.shell.image();
-        image.check_histories()?;
         self.wait_for_own_folder().await?;
         let folder = self.own_folder(id);
         let name = &image.topic_by_id(folder.topic_id).ok_or_else(no_topic)?.name;

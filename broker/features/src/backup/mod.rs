@@ -92,13 +92,6 @@ impl Restore {
     async fn take_turn(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
         let turn = self.shell.backups.turn.lock().await;
         ask_controller(&self.shell, Request::no_change()).await?;
-        if !self.shell.image().has_tiering() {
-            let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
-            return Err(Rejection::new(
-                ErrorCode::UnsupportedVersion,
-                format!("a restore needs highwater.version 8: {advice}"),
-            ));
-        }
         Ok(turn)
     }
 

@@ -173,11 +173,6 @@ impl Index {
         self.keys(|name| states.contains(name), |name| groups.contains(name))
     }
 
-    /// Returns the keys of the backups that were written in a later term.
-    pub(super) fn keys_after(&self, term: i32) -> Vec<String> {
-        self.keys(|name| name.term > term, |name| name.term > term)
-    }
-
     fn keys(&self, is_state: impl Fn(&BackupName) -> bool, are_groups: impl Fn(&BackupName) -> bool) -> Vec<String> {
         let states = self.states.iter().copied().filter(is_state).map(|name| state_key(self.cluster_id, name));
         let groups = self.groups.iter().copied().filter(are_groups).map(|name| groups_key(self.cluster_id, name));

@@ -34,12 +34,6 @@ impl Restore {
         self.check_successor_has_stopped(image.cluster_id).await?;
         let mut report = self.consequences().await?;
         let newer = self.newer_backups(image.cluster_id, &image.bucket.origins, None).await.map_err(bucket_failed)?;
-        if let Some(first) = newer.first() {
-            let what = format!("The old cluster has a backup of {} with records that this one lacks", first.topic);
-            image.check_histories().map_err(|Rejection { code, message: why }| {
-                Rejection::new(code, format!("{what}. To keep it, {why}"))
-            })?;
-        }
         let message = "A cluster that this one descends from has newer records of these. They are kept as a history, which \
                        `highwater backup list` shows. To have them in place, restore its newest backup on empty directories instead";
         let topics: BTreeSet<String> = newer.iter().map(|backup| backup.topic.clone()).collect();
@@ -51,7 +45,7 @@ impl Restore {
         // The holds come before the new history (tiering rule 13).
         self.hold_all(newer).await.map_err(bucket_failed)?;
         self.pin_for_earlier_successors(&image).await.map_err(bucket_failed)?;
-        if image.has_histories() && self.shell.node.bucket_status().ownership != Ownership::Ours {
+        if self.shell.node.bucket_status().ownership != Ownership::Ours {
             self.begin_history(&image).await?;
         }
 
@@ -179,12 +173,10 @@ impl Restore {
             report.warn("missing_objects", message);
         }
         if ownership != Ownership::Ours {
-            let fate = if image.has_histories() { "kept as a history" } else { "deleted" };
-            let message = format!(
-                "The bucket does not name this cluster as its owner, which is normal if it is new. If a copy of this cluster owns it, \
-                 that copy stops uploading, and the records that only it has uploaded are {fate}. \
-                 If the bucket is a folder, first make sure that all nodes have mounted it"
-            );
+            let message = "The bucket does not name this cluster as its owner, which is normal if it is new. If a copy \
+                           of this cluster owns it, that copy stops uploading, and the records that only it has \
+                           uploaded are kept as a history. If the bucket is a folder, first make sure that all nodes \
+                           have mounted it";
             report.warn("own_folder", message);
         } else if origins.is_empty() {
             report.warn("done", "This cluster owns all its folders already");

@@ -121,12 +121,10 @@ impl Restore {
         reaches.add_saved(&last.reaches);
         let mut positions = Positions::default();
         match deleted_at {
-            Some(deleted_at) if undoes_deletion && image.has_whole_restores() => {
+            Some(deleted_at) if undoes_deletion => {
                 positions = self.positions(&source, last, deleted_at, &topic, report).await.map_err(bucket_failed)?;
                 source.queues.clone_from(&positions.queues);
             }
-            _ if undoes_deletion => report
-                .warn("not_applied", "The offsets of groups come along only after `highwater cluster upgrade finish`"),
             _ => super::left_out::of_topic(report),
         }
 
@@ -161,10 +159,7 @@ impl Restore {
         let image = self.shell.image();
         let mut reaches = Reaches::default();
         let is_own = source.cluster_ids[0] == image.cluster_id && self.point.history.is_none();
-        if is_own
-            && image.has_backup_tasks()
-            && let Some(topic) = image.topic_by_id(source.topic_id)
-        {
+        if is_own && let Some(topic) = image.topic_by_id(source.topic_id) {
             let task = Task {
                 patience: Duration::ZERO,
                 deadline: Some(Instant::now() + SOURCE_CHECK_TIME),
@@ -209,7 +204,7 @@ impl Restore {
             return Ok(Vec::new());
         }
         let image = self.shell.image();
-        if self.skips_schemas || !image.has_histories() {
+        if self.skips_schemas {
             let message = "The topic comes without its schemas. Records that name one are decoded with whichever has that id here";
             report.warn("schemas", message);
             return Ok(Vec::new());

@@ -20,7 +20,7 @@ pub async fn back_up_before_trim(shell: &Shell, name: &str, shows_cause: bool) -
     let mut report = Report::default();
     let image = shell.image();
     let Some(topic) = image.topic(name) else { return Ok(report) };
-    let has_backups = shell.node.remote_config().backup_ms.is_some() && image.has_backup_tasks();
+    let has_backups = shell.node.remote_config().backup_ms.is_some();
     if !has_backups || is_internal(name) || is_copy_disabled(shell, &image, name) {
         return Ok(report);
     }

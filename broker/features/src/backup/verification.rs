@@ -8,7 +8,6 @@ use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport};
-use highwater_protocol::error_code::ErrorCode;
 
 use super::report::{Report, ReportedTopic};
 use super::tasks::{Reports, Task, all_partitions, name_of};
@@ -24,12 +23,6 @@ impl Restore {
         }
         let image = shell.image();
         let has_backups = shell.node.remote_config().backup_ms.is_some();
-        if !image.has_backup_tasks() {
-            return Err(Rejection::new(
-                ErrorCode::UnsupportedVersion,
-                "some nodes have a release that cannot do this: upgrade all nodes".to_owned(),
-            ));
-        }
         if kind == TaskKind::BackUp && !has_backups {
             return Err(invalid(
                 "backups are off: run `highwater cluster config --set remote.backup.ms=60000` first".to_owned(),

@@ -164,9 +164,6 @@ fn owned_bucket(shell: &Shell) -> Option<Arc<dyn Bucket>> {
 fn duty(shell: &Shell) -> Option<(LeaderEpoch, Duration)> {
     let term = shell.node.controller().serving()?.epoch;
     let interval_ms = shell.node.remote_config().backup_ms?;
-    if !shell.image().has_tiering() {
-        return None;
-    }
     Some((term, Duration::from_millis(interval_ms)))
 }
 
@@ -246,9 +243,8 @@ impl BackupWriter {
         let image = shell.image();
         let index = Index::list(bucket, image.cluster_id).await.map_err(bucket_failed)?;
         self.lineage.compare(shell, bucket, &index).await?;
-        // Readers of a reused name know no heartbeat, and take the time from the object.
-        self.state.take_if(|last| last.name.is_reused() || !index.states.contains(&last.name));
-        self.groups.take_if(|last| last.name.is_reused() || !index.groups.contains(&last.name));
+        self.state.take_if(|last| !index.states.contains(&last.name));
+        self.groups.take_if(|last| !index.groups.contains(&last.name));
 
         // Groups come first, so that the state has all their topics, and never ends a restore before they are saved.
         let silent = self.write_groups(shell, bucket, &image, &index).await.map_err(bucket_failed)?;
@@ -260,17 +256,15 @@ impl BackupWriter {
         let key = heartbeat_key(image.cluster_id);
         let name = self.write_state(shell, bucket, image, interval).await?;
         let due = self.lineage.find_due(shell, bucket, &index).await?;
-        if !name.is_reused() {
-            let heartbeat = Heartbeat {
-                saved_at: started_at.0,
-                state: name.to_string(),
-                reaches: self.reaches.to_saved(),
-                replaced: self.lineage.saved_waits(shell),
-            };
-            objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
-        }
+        let heartbeat = Heartbeat {
+            saved_at: started_at.0,
+            state: name.to_string(),
+            reaches: self.reaches.to_saved(),
+            replaced: self.lineage.saved_waits(shell),
+        };
+        objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
 
-        self.lineage.sweep(shell, bucket, &index, due).await?;
+        self.lineage.sweep(shell, bucket, due).await?;
         if silent > 0 {
             return Err(invalid(format!(
                 "{silent} partitions of {OFFSETS_TOPIC} do not answer, so their groups keep older offsets"
@@ -284,9 +278,6 @@ impl BackupWriter {
     }
 
     async fn update_reaches(&mut self, shell: &Shell, image: &Image) {
-        if !image.has_backup_tasks() {
-            return;
-        }
         let task = Task { patience: Duration::ZERO, ..Task::new(TaskKind::Report) };
         self.reaches.add_reported(&task.run(shell, all_partitions(image)).await);
         self.reaches.0.retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());

@@ -25,7 +25,6 @@ pub(super) fn add_login(
     let mut guards = vec![Arc::clone(&shell.mirrors.guard)];
     let Some(token) = SourceToken::of_properties(|name| property(mirror, name))? else { return Ok((builder, guards)) };
 
-    shell.image().check_provider_tokens().map_err(|rejection| rejection.message)?;
     let has_other_mechanism =
         property(mirror, "sasl.mechanism").is_some_and(|name| !name.eq_ignore_ascii_case("OAUTHBEARER"));
     if has_other_mechanism || builder.has_secret() {

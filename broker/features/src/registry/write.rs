@@ -5,7 +5,6 @@ use std::sync::Arc;
 use highwater_core::config::declared::broker::REGISTRY_MAX_BYTES;
 use highwater_core::controller::registry::{
     Action, CONFLICT, Code, Configuration, Deletion, Edit, Registry, RegistryError, SubjectName, SubjectSettings,
-    check_level,
 };
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
@@ -110,7 +109,6 @@ impl Writer {
             return Err(RegistryError::new(Code::Denied, refusal));
         }
         let Reader { shell, image, .. } = &self.reader;
-        check_level(image)?;
         let is_large = image.registry.bytes() >= ALWAYS_ALLOWED_BYTES;
         if matches!(action, Action::Register(_)) && is_large && shell.node.least_free_bytes() == 0 {
             let message = "a node has no memory for further schemas: try again, and see `highwater cluster health`";

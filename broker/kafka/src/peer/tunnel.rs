@@ -62,14 +62,12 @@ impl PeerPort {
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
         let mut hello = Hello::of(&served.node, node_id, Lane::Control);
         let TokenGroups { names, is_incomplete } = &caller.token_groups;
-        // An older release would take the groups for a request.
-        let has_groups = !names.is_empty() && served.node.image().has_teams();
-        let lacks_groups = *is_incomplete || (!names.is_empty() && !has_groups);
+        let has_groups = !names.is_empty();
         hello.tunnel = Some(TunnelRequest {
             principal: caller.principal.clone(),
             address: caller.address.to_string(),
             has_groups,
-            lacks_groups,
+            lacks_groups: *is_incomplete,
             name: caller.name.clone(),
         });
 

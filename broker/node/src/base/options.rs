@@ -36,6 +36,8 @@ pub struct NodeOptions {
     pub majority_time: Arc<MajorityTime>,
     /// Kafka's static broker configuration, by setting name.
     pub static_config: Arc<Settings>,
+    /// Whether this node enforces ACLs, and its operator has not agreed to that for a cluster that never did.
+    pub lacks_consent_to_acls: bool,
     /// How this broker registers with the controller.
     pub registration: highwater_core::controller::registration::Registration,
 }

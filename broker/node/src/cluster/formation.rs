@@ -319,6 +319,7 @@ mod tests {
             scrub_pause_ms: 0,
             memory_bytes: usize::MAX,
             majority_time: Arc::default(),
+            lacks_consent_to_acls: false,
             static_config: Arc::default(),
             registration: Registration::default(),
         };

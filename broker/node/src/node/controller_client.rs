@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use highwater_core::controller::features::BASE_LEVEL;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::registration::Registration;
 use highwater_core::controller::{AvoidedNodes, Reply as Controlled, Request, forward};
@@ -59,6 +60,11 @@ impl Node {
 
     /// Submits a request to the controller's replica on this node, and tells it first which nodes new replicas avoid.
     fn submit_to_controller(&self, request: Request, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Controlled> {
+        let is_level_too_low = self.image().formats_level().is_some_and(|level| level < BASE_LEVEL);
+        if is_level_too_low && !request.works_below_base_level() {
+            return Reply::rejected(ReplicaError::NotLeader { epoch: self.controller().state().epoch });
+        }
+
         let nodes = self.context.peers.nodes().into_iter().chain([self.identity.node_id]);
         let full = nodes.filter(|node_id| self.is_full(*node_id)).collect();
         let avoided = AvoidedNodes { absent: self.absent_nodes(), full };
@@ -231,6 +237,11 @@ impl Node {
             return;
         }
 
+        if self.awaits_consent_to_acls(&self.image()) {
+            // Its registration would let the other nodes raise the level.
+            return;
+        }
+
         let RegistrationState { reply, rejection, is_excluded } = &mut *self.registration.lock();
         if let Some(Ok(Controlled::Rejected { code, message })) = reply.as_mut().and_then(Reply::try_take)
             && *rejection != message
@@ -262,7 +273,7 @@ impl Node {
         }
         // A registration from before the upgrade has no address.
         let listed = image.operations.nodes.get(&self.identity.node_id).map(|own| &own.address);
-        let lacks_address = image.has_operations()
+        let lacks_address = image.has_base_level()
             && self.options.nodes.get(&self.identity.node_id).is_some_and(|address| Some(address) != listed);
         self.is_removed() || (self.is_registered_in(&image) && !lacks_address && !is_fenced)
     }

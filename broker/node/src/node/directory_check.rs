@@ -110,7 +110,7 @@ impl Node {
     }
 
     fn has_marks(&self) -> bool {
-        self.peers_count() > 0 && self.image().has_progress()
+        self.peers_count() > 0 && self.image().has_base_level()
     }
 
     /// Writes an empty journal record if only topics with `flush.mode=os` have got records, because marks count journal records.

@@ -1,6 +1,7 @@
 //! The node: its identity, its store, the controller's replica, and the replicas that the image assigns to it.
 
 pub(crate) mod backup_tasks;
+mod base_level;
 pub(crate) mod changed_topics;
 mod clock_check;
 pub(crate) mod compaction;
@@ -181,7 +182,7 @@ impl Node {
             return Err(NodeError::Identity(refusal));
         }
 
-        check_journal_place(&disk, &options, &mut *random)?;
+        check_journal_place(disk.as_ref(), &options)?;
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
         let mut opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
         if options.storage.journal_dir.is_some() {
@@ -633,6 +634,8 @@ impl Node {
         self.flush_all(outbox)?;
         self.controller().tick(clock, outbox);
         self.register(clock, outbox);
+        self.flush_all(outbox)?;
+        self.raise_to_base_level(clock, outbox);
         self.flush_all(outbox)?;
         if let Some(reason) = self.controller().state().offline {
             return Err(NodeError::Controller { reason });

@@ -119,7 +119,7 @@ impl Node {
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.leaders.send_unsent(&self.context.peers, outbox);
         let is_urgent = self.is_stopping() || self.context.delays.flush_wait_ms(clock.now) >= URGENT_FLUSH_WAIT_MS;
-        let may_be_rare = || !is_urgent && self.image().has_operations();
+        let may_be_rare = || !is_urgent && self.image().has_base_level();
         for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
             self.send_timed_heartbeat(node_id, Heartbeat { next_in_ms, ..self.heartbeat() }, clock, outbox);
         }

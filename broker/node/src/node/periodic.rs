@@ -69,6 +69,7 @@ impl Node {
         self.schedule_progress_save(clock.now, outbox);
         self.ask_for_nodes(clock, outbox);
         self.register(clock, outbox);
+        self.raise_to_base_level(clock, outbox);
         self.check_hanging_transactions(clock, outbox);
         self.finish_promotions(&image, clock, outbox);
         if self.is_only_node(&image) {
@@ -151,6 +152,9 @@ impl Node {
             drop(self.ask_controller(request, clock, outbox));
         }
 
+        if !image.has_base_level() {
+            return;
+        }
         let operation = Operation::Continue(Observation {
             voters: if is_done { chosen.into_iter().collect() } else { Vec::new() },
             silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),

@@ -10,7 +10,7 @@ use crate::node::Node;
 impl Node {
     /// Saves the start point of the partition that has grown most since its last one. Call it about twice a second.
     pub fn save_start_point(&self) {
-        if !self.image().has_start_points() || self.check_space().is_err() {
+        if self.check_space().is_err() {
             return;
         }
         let Some((topic_id, partition)) = self.take_most_grown() else { return };

@@ -17,7 +17,7 @@ pub struct Mark {
 /// What the sender of a heartbeat knows about its own data directory and the receiver's.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct DirectoryReport {
-    /// How far the sender's directory has come. Needs `highwater.version` 5.
+    /// How far the sender's directory has come.
     #[prost(message, optional, tag = "1")]
     pub sender: Option<Mark>,
     /// How far the sender has seen the receiver's directory come.

@@ -178,7 +178,7 @@ pub struct Heartbeat {
     /// The sender is about to stop: other nodes take over its leaderships and transfer none to it.
     #[prost(bool, tag = "4")]
     pub is_stopping: bool,
-    /// Time until the next heartbeat to this receiver, if it is longer than usual. This and all below need `highwater.version` 4.
+    /// Time until the next heartbeat to this receiver, if it is longer than usual.
     #[prost(uint64, tag = "5")]
     pub next_in_ms: u64,
     /// A node that the sender watches has fallen silent. The receiver checks that for itself.

@@ -12,10 +12,10 @@ pub struct GroupsRequest {
     /// The groups to restore. Without any to restore, copy or resume, the response has all groups.
     #[prost(message, repeated, tag = "2")]
     pub restored: Vec<SavedGroup>,
-    /// The groups of a mirror's source. They need `highwater.version` 9.
+    /// The groups of a mirror's source.
     #[prost(message, repeated, tag = "3")]
     pub copied: Vec<SavedGroup>,
-    /// The groups of a deleted topic that comes back. They need `highwater.version` 14.
+    /// The groups of a deleted topic that comes back.
     #[prost(message, repeated, tag = "4")]
     pub resumed: Vec<SavedGroup>,
     /// If there are any, the response has only the offsets in the topics with these ids, and their whole queues.

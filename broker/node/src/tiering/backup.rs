@@ -14,7 +14,6 @@ use super::led::LeadingReplica;
 use super::lineage::{Lineage, Listing};
 use super::log_ends::LogEnds;
 use super::names::BackupName;
-use super::owner::confirm_owner;
 use super::renewal::Renewals;
 use super::upload::upload;
 use crate::base::bucket::BucketError;
@@ -51,8 +50,6 @@ pub(super) struct Backups {
     pub(super) lineage: Lineage,
     /// The manifests that this leader has written since the last sweep.
     pub(super) written: Vec<BackupName>,
-    /// Before `highwater.version` 11: the manifests of higher terms, which a restore would prefer to this leader's.
-    usurpers: Vec<String>,
     cut_search: CutSearch,
     pub(super) renewals: Renewals,
 }
@@ -183,11 +180,6 @@ impl Backups {
         self.check_listing(leader, &listing);
         self.saved.take_if(|saved| !listing.own().manifests.contains(&saved.name));
 
-        if !job.node.image().has_histories() {
-            let later = listing.own().manifests.iter().filter(|name| name.is_reused() && name.term > leader.term.0);
-            self.usurpers = later.map(|name| leader.folder.manifest_key(*name)).collect();
-            self.saved = None;
-        }
         self.loaded = Some(circumstances);
         Ok(())
     }
@@ -224,13 +216,11 @@ impl Backups {
             saved.log_start == manifest.log_start
                 && saved.tiered_to == manifest.tiered_to
                 && saved.name.history == self.lineage.history(job)
-                && saved.name.is_reused() != job.node.image().has_histories()
                 && self.lineage.is_replaced_by(saved.name)
         })
     }
 
-    /// Reads the last manifest back, and has another written if it is gone or differs. Under a reused name, an earlier write may
-    /// have arrived late (tiering rule 6).
+    /// Reads the last manifest back, and has another written if it is gone or differs.
     pub(super) async fn check_manifest(
         &mut self,
         job: &Job,
@@ -342,7 +332,7 @@ impl Backups {
             saved_at: job.clock().wall.0,
             rows: manifest.rows().iter().cloned().collect(),
             backup,
-            settled: self.lineage.settled_keys(job),
+            settled: self.lineage.settled_keys(),
             previous: self.reach(),
             cut,
             renewal_paused_at: self.renewals.pause_to_save(job),
@@ -350,14 +340,6 @@ impl Backups {
         self.is_unused = false;
         let name = self.lineage.next_name(job, leader);
         job.bucket.put(&leader.folder.manifest_key(name), seal(&saved)).await?;
-
-        // Deleting cannot be undone, so ownership and leadership are confirmed first (tiering rules 6 and 8).
-        if name.is_reused() && !self.usurpers.is_empty() {
-            confirm_owner(job).await?;
-            leader.confirmed_manifest(job).await?;
-            job.bucket.delete(self.usurpers.clone()).await?;
-            self.usurpers.clear();
-        }
 
         // Only now may earlier manifests become garbage, and the pieces that only they name.
         self.lineage.note_written(leader.folder, name, Offset(saved.next_offset));

@@ -144,9 +144,6 @@ impl Lineage {
 
     /// Returns a name that no object has had.
     pub(super) fn next_name(&mut self, job: &Job, leader: &LeadingReplica) -> BackupName {
-        if !job.node.image().has_histories() {
-            return BackupName::of_term(leader.term);
-        }
         self.sequence += 1;
         BackupName {
             history: self.history(job),
@@ -163,10 +160,7 @@ impl Lineage {
     }
 
     /// Returns [`SavedManifest::settled`].
-    pub(super) fn settled_keys(&self, job: &Job) -> Vec<String> {
-        if !job.node.image().has_histories() {
-            return Vec::new();
-        }
+    pub(super) fn settled_keys(&self) -> Vec<String> {
         self.settled.iter().map(|((folder, _), name)| folder.manifest_key(*name)).collect()
     }
 
@@ -175,9 +169,6 @@ impl Lineage {
         self.unreplaced = BTreeSet::from([(folder, name)]);
         self.must_reach = end;
         self.needs_plan = false;
-        if name.is_reused() {
-            self.note_settled(folder, name);
-        }
     }
 
     /// Whether a manifest has replaced all others.
@@ -206,7 +197,7 @@ impl Lineage {
         if planted!(LeftHistoryReplaced) {
             return Ok(());
         }
-        if !job.node.image().has_histories() || saved.objects().next().is_none() {
+        if saved.objects().next().is_none() {
             return Ok(());
         }
         confirm_owner(job).await?;
@@ -225,9 +216,6 @@ impl Lineage {
     async fn sort_after(&mut self, job: &Job, leader: &LeadingReplica, own: &Contents) -> Result<(), JobError> {
         let Some(newest) = own.manifests.last() else { return Ok(()) };
         self.sequence = self.sequence.max(newest.sequence);
-        if !job.node.image().has_histories() {
-            return Ok(());
-        }
         let has_higher_term = newest.term > leader.term.0;
         self.begin_history(job, newest.history.saturating_add(has_higher_term.into())).await
     }

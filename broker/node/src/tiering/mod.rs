@@ -103,8 +103,8 @@ impl Tiering {
         waker: &Waker,
         outbox: &mut dyn Outbox,
     ) {
-        // Nothing is tiered before every node knows the commands that add rows (tiering rule 12).
-        let may_run = bucket.is_some() && node.is_ready() && node.image().has_tiering();
+        // A node is ready only once every node knows the commands that add rows (tiering rule 12).
+        let may_run = bucket.is_some() && node.is_ready();
         let bucket = if may_run { bucket } else { None };
         let must_end_jobs = match (&self.jobs, bucket) {
             (Some(jobs), Some(bucket)) => !Arc::ptr_eq(bucket, &jobs.job.bucket),

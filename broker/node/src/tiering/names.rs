@@ -29,8 +29,8 @@ pub struct RestorePoint {
 }
 
 impl BackupName {
-    /// Returns the one name that a leader writes again and again before `highwater.version` 11.
-    pub fn of_term(term: LeaderEpoch) -> Self {
+    /// Returns the one name that a leader wrote again and again before `highwater.version` 11.
+    fn of_term(term: LeaderEpoch) -> Self {
         Self { term: term.0, ..Self::default() }
     }
 

@@ -172,6 +172,7 @@ pub(crate) fn options(disk: &SimDisk, floor_bytes: u64) -> NodeOptions {
         scrub_pause_ms: highwater_node::limits::SCRUB_PAUSE_MS,
         memory_bytes: usize::MAX,
         majority_time: Arc::default(),
+        lacks_consent_to_acls: false,
         static_config: Arc::default(),
         registration: Registration {
             listeners: vec![Listener { name: "PLAIN".to_owned(), host: "here".to_owned(), port: 9092 }],

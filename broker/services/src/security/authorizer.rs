@@ -39,10 +39,9 @@ impl Authorizer {
         self.settings.has_acls
     }
 
-    /// Whether a client may do everything. While brokers of an older release may be in the cluster, nobody can create ACLs, so
-    /// they do not count yet.
-    pub fn allows_everything(&self, image: &Image, session: &Session) -> bool {
-        self.settings.reports_only || self.is_super_user(session) || image.lacks_security()
+    /// Whether a client may do everything.
+    pub fn allows_everything(&self, session: &Session) -> bool {
+        self.settings.reports_only || self.is_super_user(session)
     }
 
     fn is_super_user(&self, session: &Session) -> bool {
@@ -89,7 +88,7 @@ impl Authorizer {
         kind: ResourceType,
         name: &str,
     ) -> Access {
-        if self.allows_everything(image, session) {
+        if self.allows_everything(session) {
             return Access::Allowed;
         }
         self.decide_by_rules(image, session, operation, kind, name)

@@ -127,7 +127,7 @@ impl BrowserSessions {
         };
 
         let mut cookies = Vec::new();
-        let can_store = shell.image().has_teams() && shell.node.controller_node().is_some();
+        let can_store = shell.node.controller_node().is_some();
         if can_store && matches!(self.store(shell, Request::StartLogin(stored.clone())).await, Some(Reply::Accepted)) {
             let value = format!("{}.{}", secret.0, shell.image().position.index);
             cookies.push(Cookie::ClusterSession.set(shell, request, &value, lifetime));

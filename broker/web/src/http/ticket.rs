@@ -99,9 +99,9 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
 
 /// Signs the claims together with the user's password, so that the ticket ends with it.
 fn signature(shell: &Shell, stamp: &[u8], claims: &str) -> Result<String, HttpError> {
-    let too_old = "tickets need highwater.version 2: run `highwater cluster upgrade finish`";
+    let no_secret = "the cluster has not stored its secret yet: try again";
     let secret = shell.image().security.secret.clone();
-    let secret = secret.ok_or_else(|| HttpError::new(ErrorCode::UnsupportedVersion, too_old))?;
+    let secret = secret.ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, no_secret))?;
     let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.0);
     Ok(URL_SAFE_NO_PAD.encode(hmac::sign(&key, &[b"ticket ", stamp, claims.as_bytes()].concat())))
 }

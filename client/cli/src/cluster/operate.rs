@@ -405,14 +405,10 @@ impl Options {
     async fn admin(&self) -> Result<Admin, Failure> {
         let admin = self.connect.client().await?.admin();
         let features = admin.describe_features().await?;
-        match features.get(highwater_client::admin::FORMATS) {
-            Some(feature) if feature.level >= 4 => Ok(admin),
-            Some(feature) => Err(Failure::error(format!(
-                "this needs highwater.version 4, and the cluster is at level {}: see `highwater cluster upgrade status`",
-                feature.level
-            ))),
-            None => Err(Failure::error("this command needs a Highwater cluster: use the tools of your brokers")),
+        if !features.contains_key(highwater_client::admin::FORMATS) {
+            return Err(Failure::error("this command needs a Highwater cluster: use the tools of your brokers"));
         }
+        Ok(admin)
     }
 
     fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {

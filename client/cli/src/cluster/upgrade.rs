@@ -14,24 +14,8 @@ use crate::{confirm, output};
 
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 15] = [
-    "users, ACLs and quotas",
-    "transactions",
-    "adding, draining, removing and balancing nodes",
-    "the check for old copies of data directories",
-    "share groups, queues and subscriptions",
-    "the schema registry",
-    "tiered storage and backups",
-    "mirrors",
-    "the journal on its own disk",
-    "earlier backups",
-    "cheaper acknowledgements of queues",
-    "more idempotent producers in a partition",
-    "restoring a deleted topic with its groups",
-    "limits for teams, and user groups",
-    "renewed console sessions, and tokens for mirrors",
-];
+/// The newest level of `highwater.version` that this command knows.
+const NEWEST_LEVEL: i16 = 17;
 /// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
 const KAFKA_FEATURES: [(&str, &str); 2] =
     [(TRANSACTION_VERSION, "transaction_version"), ("share.version", "share_version")];
@@ -149,14 +133,8 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let highest = levels.highest();
     let obstacle = levels.obstacle();
 
-    // Old releases cannot describe nodes, and the client asks one broker after the other.
-    let mut nodes = Vec::new();
-    for _ in &levels.brokers {
-        if let Ok(described) = admin.describe_nodes().await {
-            nodes = described.nodes;
-            break;
-        }
-    }
+    // The releases are an extra, so the status does without them.
+    let nodes = admin.describe_nodes().await.map(|described| described.nodes).unwrap_or_default();
     let release = |id: i32| nodes.iter().find(|node| node.id == id).and_then(|node| node.release.as_deref());
 
     if arguments.json {
@@ -176,12 +154,10 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let next = if let Some(obstacle) = obstacle {
         obstacle
     } else if highest > level {
-        let gained: Vec<&str> =
-            (2..).zip(FEATURES).filter(|(at, _)| (level + 1..=highest).contains(at)).map(|(_, name)| name).collect();
-        format!("all nodes support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
+        format!("all nodes support {highest}: run `highwater cluster upgrade finish` to raise it")
     } else if let Some(feature) = levels.kafka.iter().find(|feature| feature.highest > feature.level) {
         format!("run `highwater cluster upgrade finish` to raise {} to {}", feature.name, feature.highest)
-    } else if usize::try_from(level).is_ok_and(|level| level <= FEATURES.len()) {
+    } else if level < NEWEST_LEVEL {
         "that is all that the nodes support; this command is from a newer release, which they would need for more"
             .to_owned()
     } else {
@@ -195,8 +171,7 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for (id, feature) in &levels.brokers {
         let supported = format!("{}-{}", feature.lowest, feature.highest);
-        let unknown = if feature.highest < 4 { "older" } else { "-" };
-        let release = release(*id).unwrap_or(unknown).to_owned();
+        let release = release(*id).unwrap_or("-").to_owned();
         rows.push((*id, vec![id.to_string(), supported, release, "alive".to_owned()]));
     }
     for id in &levels.silent {
@@ -215,9 +190,11 @@ async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
         return Err(Failure::error(obstacle));
     }
     if highest > levels.level {
-        eprintln!(
-            "no node can return to an older release afterwards, and ACLs count on all with authorizer.class.name"
-        );
+        eprintln!("no node can return to an older release afterwards");
+        // The previous release still serves at this level.
+        if levels.level == 1 {
+            eprintln!("ACLs begin to count on all nodes with authorizer.class.name");
+        }
         confirm::destruction(&format!("raise {FORMATS} to {highest}"), arguments.yes)?;
         admin.set_feature(FORMATS, highest, false).await?;
     }

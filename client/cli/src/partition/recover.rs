@@ -274,8 +274,8 @@ async fn backup_ends(
     match admin.backup_ends(name).await {
         Ok(ends) => return Ok(ends.into_iter().map(|end| (end.partition, end)).collect()),
         Err(error) if error.code() != Some(ErrorCode::KafkaStorageError) => eprintln!(
-            "The bucket is not compared ({error}). It may have newer records, and before highwater.version 11 a recovery deletes \
-             those. Save them first: `highwater restore --topic {name} --as NEW`"
+            "The bucket is not compared ({error}). It may have newer records. To save them first, run \
+             `highwater restore --topic {name} --as NEW`"
         ),
         Err(error) if arguments.from.is_some() => {
             eprintln!(

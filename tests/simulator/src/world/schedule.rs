@@ -25,6 +25,13 @@ impl World {
         self.begin_calmly()
     }
 
+    /// Prepares a schedule for a cluster that cannot serve yet.
+    pub fn scheduled_without_waiting(mut self) -> Self {
+        self.is_scheduled = true;
+        self.calm_down();
+        self
+    }
+
     /// Ends the regular comparison of committed records, which reads every byte on every replica.
     pub(crate) fn stop_comparing(&mut self) {
         self.events.retain(|_, event| !matches!(event, Event::Look));

@@ -33,9 +33,7 @@ impl World {
 
     /// Runs without faults until all partitions serve.
     pub fn begin_calmly(mut self) -> Result<Self, Violation> {
-        self.is_disturbed = false;
-        self.is_operated = false;
-        self.has_page_cache = false;
+        self.calm_down();
         while self.topics.is_empty() || !self.places().into_iter().all(|place| self.serving(place).is_some()) {
             self.live(100)?;
             if self.now_us > BEGINNING_US {
@@ -43,6 +41,13 @@ impl World {
             }
         }
         Ok(self)
+    }
+
+    /// Turns off the random faults and operations.
+    pub(super) fn calm_down(&mut self) {
+        self.is_disturbed = false;
+        self.is_operated = false;
+        self.has_page_cache = false;
     }
 
     /// Lets this many ms pass.

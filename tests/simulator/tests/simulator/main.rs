@@ -2,6 +2,7 @@
 //! networks and clocks.
 
 mod answers;
+mod base_level;
 mod cuts;
 mod disk;
 mod durability;

@@ -1,12 +1,8 @@
 //! Producers that live for one request.
 
-use highwater_core::controller;
-use highwater_core::controller::features::Supported;
 use highwater_core::data::{Reply, Request};
 use highwater_core::planted::Bug;
 use highwater_protocol::ids::PartitionId;
-use highwater_protocol::message::UpdateFeaturesRequest;
-use highwater_protocol::message::update_features_request::FeatureUpdateKey;
 use highwater_simulator::client::Producer;
 use highwater_simulator::ledger::Violation;
 use highwater_simulator::pending_request::PendingRequest;
@@ -23,7 +19,8 @@ const FIRST_ID: i64 = 1_000_000;
 #[test]
 fn a_crowded_partition_forgets_producers_once_they_no_longer_retry() {
     check_run(&[(Bug::RetryingProducerForgotten.into(), "written twice")], || {
-        let mut world = upgraded_cluster()?;
+        let mut world = World::new(1, 3).scheduled()?;
+        ensure(world.configure_topic("topic0", &[("retention.ms", "-1")])?, "the setting is rejected")?;
         let place = world.first_place();
         world.live(100_000)?;
         for id in FIRST_ID..FIRST_ID + PRODUCERS {
@@ -77,25 +74,6 @@ fn new_producers_wait_for_the_memory_of_a_follower() {
 fn is_accepted(world: &mut World, place: PartitionId, producer_id: i64) -> Result<bool, Violation> {
     let pending = submit(world, place, Producer::new(producer_id, place).request(0))?;
     Ok(matches!(world.response(pending)?, Some(Reply::Appended { .. })))
-}
-
-/// Returns a cluster whose partitions were running when it reached the level of time marks.
-fn upgraded_cluster() -> Result<World, Violation> {
-    let feature = "highwater.version".to_owned();
-    let mut older = Supported::default();
-    older.0.insert(feature.clone(), 1..=12);
-    let mut world = World::new(1, 3);
-    (0..3).for_each(|host| world.install(host, older.clone()));
-    let mut world = world.scheduled()?;
-    ensure(world.configure_topic("topic0", &[("retention.ms", "-1")])?, "the setting is rejected")?;
-
-    (0..3).for_each(|host| world.install(host, Supported::default()));
-    restart(&mut world, &[0, 1, 2])?;
-    world.live(30_000)?;
-    let update = FeatureUpdateKey { feature, max_version_level: 13, ..FeatureUpdateKey::default() };
-    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..UpdateFeaturesRequest::default() };
-    world.control(controller::Request::UpdateFeatures(request))?;
-    Ok(world)
 }
 
 fn submit(world: &mut World, place: PartitionId, request: Request) -> Result<PendingRequest<Reply>, Violation> {

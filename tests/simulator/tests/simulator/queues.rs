@@ -409,13 +409,13 @@ fn s19_aborted_records_and_markers_are_neither_delivered_nor_lag() {
     });
 }
 
-/// A node of the last release would leave queues out of its snapshots, and could lead later. So no queue is stored until
-/// the last node is upgraded.
+/// A node without `share.version` would leave queues out of its snapshots, and could lead later. So no queue is stored
+/// until the last node supports it.
 #[test]
 fn s21_queues_wait_for_the_last_node_of_an_upgrade() {
     check_run(&[(Core::QueuesBeforeUpgrade.into(), "1 of 3")], || {
         let mut world = World::new(1, 3);
-        (0..3).for_each(|host| world.install(host, Supported([("highwater.version".to_owned(), 1..=5)].into())));
+        (0..3).for_each(|host| world.install(host, Supported([("highwater.version".to_owned(), 1..=16)].into())));
         let mut world = world.scheduled()?;
         let x = world.first_place();
         let queue = &queue_of(GROUP, x);
@@ -425,7 +425,7 @@ fn s21_queues_wait_for_the_last_node_of_an_upgrade() {
             max_version_level,
             ..FeatureUpdateKey::default()
         };
-        let feature_updates = [("highwater.version", 6), ("share.version", 2)].map(raise).into();
+        let feature_updates = [("share.version", 2)].map(raise).into();
         let finish = UpdateFeaturesRequest { feature_updates, ..UpdateFeaturesRequest::default() };
         for host in 0..3 {
             world.install(host, Supported::default());

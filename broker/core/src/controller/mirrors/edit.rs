@@ -7,7 +7,7 @@ use super::access::{self, Access};
 use super::members::SourceMembers;
 use super::promotion::{self, Ends, PartitionEnd, Promotion};
 use super::topics::{self, SourceTopics};
-use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, check_level, not_found};
+use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, not_found};
 use crate::config::Settings;
 use crate::controller::change::Change;
 use crate::controller::image::Image;
@@ -108,7 +108,6 @@ fn changes(
     fixed: &Settings,
     avoided: &AvoidedNodes,
 ) -> Result<(Vec<Change>, Reply), Rejection> {
-    check_level(image)?;
     let Some(action) = edit.action else {
         return Err(Rejection::new(
             ErrorCode::UnsupportedVersion,
@@ -137,9 +136,6 @@ fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
     if check_topic_name(name).is_err() {
         let message = format!("{name:.255} is no name for a mirror: use 1 to 249 letters, digits, '.', '_' and '-'");
         return Err(Rejection::new(ErrorCode::InvalidRequest, message));
-    }
-    if new.copies_user_groups() {
-        image.check_teams()?;
     }
     if new.encoded_len() > MIRROR_BYTES {
         let bytes = new.encoded_len();

@@ -223,18 +223,6 @@ impl Image {
     }
 }
 
-/// Checks that all nodes know mirrors.
-pub fn check_level(image: &Image) -> Result<(), Rejection> {
-    if planted!(MirrorBeforeUpgrade) {
-        return Ok(());
-    }
-    if image.has_mirrors() {
-        return Ok(());
-    }
-    let message = "mirrors need highwater.version 9: upgrade all nodes, then run `highwater cluster upgrade finish`";
-    Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()))
-}
-
 /// Returns the error for a name that no mirror has.
 pub fn not_found(name: &str) -> Rejection {
     Rejection::new(

@@ -121,11 +121,6 @@ impl Operation {
     }
 
     pub(super) fn changes(&self, image: &Image) -> Result<Vec<Change>, Rejection> {
-        if !image.has_operations() {
-            let message =
-                "this needs highwater.version 4: upgrade all nodes, and run `highwater cluster upgrade finish`";
-            return Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()));
-        }
         match self {
             Self::Add(node) => nodes::add(image, node),
             Self::Drain(node_id) => nodes::drain(image, *node_id),

@@ -49,7 +49,6 @@ fn altered(image: &Image, request: &AlterLimitsRequest) -> Result<PrefixLimits, 
 }
 
 fn store(image: &Image, limits: PrefixLimits) -> Result<Vec<Change>, Rejection> {
-    image.check_teams()?;
     let prefix = &limits.prefix;
     if check_topic_name(prefix).is_err() {
         let advice = "write 1 to 249 ASCII letters, digits, '.', '_' and '-'";

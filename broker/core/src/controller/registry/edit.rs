@@ -90,20 +90,11 @@ pub struct Configuration {
     pub is_forced: bool,
 }
 
-/// Checks that all nodes know the registry.
-pub fn check_level(image: &Image) -> Result<(), RegistryError> {
-    if image.has_registry() {
-        return Ok(());
-    }
-    let message = "schemas need highwater.version 7: upgrade all nodes, then run `highwater cluster upgrade finish`";
-    Err(not_permitted(message.to_owned()))
-}
-
 pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>, Reply) {
     if let Err(Rejection { message, .. }) = image.check_not_restoring() {
         return (Vec::new(), Reply::Rejected { code: CONFLICT, message });
     }
-    match check_level(image).and_then(|()| changes(image, edit)) {
+    match changes(image, edit) {
         Ok(changes) => (changes, Reply::Accepted),
         Err(error) => {
             let message = error_fields(Rejection::new(CONFLICT, error.message)).1.unwrap_or_default();

@@ -28,7 +28,7 @@ pub use self::adoption::Adoption;
 pub(super) use self::change::RegistryChange;
 pub use self::deletion::Deletion;
 pub(super) use self::edit::decide;
-pub use self::edit::{Action, CONFLICT, Configuration, Edit, Registration, VERSIONS, check_level};
+pub use self::edit::{Action, CONFLICT, Configuration, Edit, Registration, VERSIONS};
 pub use self::error::{Code, RegistryError};
 pub use self::name::{NAME_BYTES, SubjectName, VersionName, context_name};
 pub use self::schema::{Definition, Reference};

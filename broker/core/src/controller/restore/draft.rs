@@ -32,7 +32,7 @@ use crate::controller::placement::{AvoidedNodes, Placement};
 use crate::controller::security::{acls, quotas, user_groups};
 use crate::controller::subscriptions::{self, Subscription};
 use crate::controller::topics::{check_name, is_internal};
-use crate::controller::{configs, creation, prefix_limits, recovery, tiering};
+use crate::controller::{configs, creation, prefix_limits, recovery};
 use crate::rejection::Rejection;
 
 /// The old cluster may have given out this many producer ids after its last backup.
@@ -56,7 +56,6 @@ impl<'a> RestoreDraft<'a> {
 
     /// Makes a step, unless it was made before.
     pub(super) fn make(&mut self, Step { run, number, action }: Step) -> Result<(), Rejection> {
-        tiering::check_level(&self.image)?;
         let state = self.image.restore.clone();
         let phase = match action.ok_or_else(newer_release)? {
             // The actions before `Begin` stand alone: they have no place in a run, and do not change its state.
@@ -158,9 +157,6 @@ impl<'a> RestoreDraft<'a> {
                 (String::new(), Ok(vec![Kind::Registry(change).into()]))
             }
             Kind::Mirror(StoredMirrorChange { change: Some(MirrorChange::Added(added)) }) => {
-                if !image.has_whole_restores() {
-                    return Err(newer_release());
-                }
                 (String::new(), Ok(vec![image.mirrors.restore_added(*added)]))
             }
             Kind::Bucket(StoredBucketChange { change: Some(BucketChange::Deleted(mut topic)) }) => {
@@ -198,7 +194,6 @@ impl<'a> RestoreDraft<'a> {
     }
 
     fn skip_ids(&mut self, SkipIds { used, random }: SkipIds) -> Result<(), Rejection> {
-        self.image.check_histories()?;
         self.push(self.image.registry.raise_ids(used.schema));
         self.push(self.image.registry.skip_ids(random));
         let producer_id = used.producer.max(self.image.next_producer_id);
@@ -207,7 +202,6 @@ impl<'a> RestoreDraft<'a> {
     }
 
     fn restore_partition(&mut self, lost: LostPartition) -> Result<(), Rejection> {
-        self.image.check_histories()?;
         let LostPartition { topic_id, partition, raft_id, beginning } = lost;
         for change in recovery::begin_again(&self.image, uuid_of(&topic_id), partition, raft_id, beginning)? {
             self.push(change);
@@ -216,7 +210,6 @@ impl<'a> RestoreDraft<'a> {
     }
 
     fn add_schemas(&mut self, Schemas { versions, last_id }: Schemas) -> Result<(), Rejection> {
-        self.image.check_histories()?;
         self.image.check_not_restoring()?;
         // A standby gives out none of these ids, and has to skip further before its first one.
         if self.image.mirrors.iter().all(|mirror| mirror.is_promoted) {
@@ -231,7 +224,6 @@ impl<'a> RestoreDraft<'a> {
     }
 
     fn set_findings(&mut self, findings: KeptFindings) -> Result<(), Rejection> {
-        self.image.check_histories()?;
         self.push(Kind::Findings(findings));
         Ok(())
     }

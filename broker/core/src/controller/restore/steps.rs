@@ -39,7 +39,7 @@ pub(super) enum StepAction {
     /// One topic in a running cluster. It belongs to no run.
     #[prost(message, tag = "8")]
     Topic(SavedTopic),
-    /// This and all below belong to no run either, and need `highwater.version` 11.
+    /// This and all below belong to no run either.
     #[prost(message, tag = "9")]
     SkipIds(SkipIds),
     #[prost(message, tag = "10")]

@@ -16,7 +16,7 @@ const RUN: u64 = 42;
 
 fn cluster(nodes: i32) -> Image {
     let mut image = Image::default();
-    image.fold(Kind::Feature(FeatureChange { name: FORMATS.to_owned(), level: 8 }).into());
+    image.fold(Kind::Feature(FeatureChange { name: FORMATS.to_owned(), level: 16 }).into());
     (1..=nodes).for_each(|node_id| image.fold(Kind::Broker(BrokerChange { node_id, ..Default::default() }).into()));
     image
 }
@@ -93,8 +93,7 @@ fn a_backup_has_no_secret_and_a_restore_takes_none() {
 
 #[test]
 fn an_earlier_state_gets_the_newest_members() {
-    let mut empty = cluster(1);
-    empty.fold(Kind::Feature(FeatureChange { name: FORMATS.to_owned(), level: 15 }).into());
+    let empty = cluster(1);
     let with_member = |principal: &str| {
         let mut image = empty.clone();
         let member = MemberChange { group: "a".to_owned(), principal: principal.to_owned(), ..Default::default() };
@@ -107,5 +106,4 @@ fn an_earlier_state_gets_the_newest_members() {
 
     let restored = make(&empty, &steps(&earlier)).expect("restores");
     assert_eq!(restored.security.user_groups, newest.security.user_groups);
-    assert!(make(&cluster(1), &steps(&earlier)).is_err_and(|why| why.contains("upgrade finish")));
 }

@@ -19,19 +19,15 @@ use highwater_protocol::user_group::{GROUP, TokenGroups};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
-use super::super::features::FORMATS;
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Reply, error_fields};
+use super::Security;
 use super::user_groups::GroupSources;
-use super::{Security, check_level};
 use crate::rejection::Rejection;
 
 /// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
 const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
-
-/// The level of `highwater.version` from which on all brokers compare hosts as values. Older releases compare their text.
-const HOST_VALUES_LEVEL: i16 = 5;
 
 /// What a rule says about its resource and its principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -432,14 +428,12 @@ fn add_rule(
     added: &mut BTreeSet<Acl>,
     room: &mut Room,
 ) -> Result<Option<Change>, Rejection> {
-    check_level(image)?;
     let acl = parse(creation)?;
     check_effect(image, &acl)?;
     if image.security.acls.contains(&acl) || added.contains(&acl) {
         return Ok(None);
     }
 
-    check_host_level(image, &acl.host)?;
     room.take()?;
     let stored = change(&acl);
     added.insert(acl);
@@ -486,7 +480,7 @@ pub fn deletion_filters(
     let acls = &image.security.acls;
     let mut rules_read = 0;
     request.filters.iter().map(move |filter| {
-        let filter = deletion_filter(image, filter, rules_read)?;
+        let filter = deletion_filter(filter, rules_read)?;
         let reads_all = filter.resource_name.is_none() && filter.principal.is_none();
         rules_read += if reads_all { acls.count } else { acls.find(&filter).count() };
         Ok(filter)
@@ -503,25 +497,12 @@ fn check_rules_read(count: usize) -> Result<(), Rejection> {
     Err(Rejection::new(ErrorCode::PolicyViolation, message))
 }
 
-/// Rejects a host that brokers of an older release would ignore: a network, or another spelling of an address than the shortest.
-fn check_host_level(image: &Image, host: &str) -> Result<(), Rejection> {
-    let is_plain =
-        host == WILDCARD || host.parse().is_ok_and(|address: IpAddr| address.to_canonical().to_string() == host);
-    if is_plain || image.features.get(FORMATS).is_some_and(|level| *level >= HOST_VALUES_LEVEL) {
-        return Ok(());
-    }
-    let message = format!(
-        "the host {host} needs highwater.version {HOST_VALUES_LEVEL}: upgrade all brokers, then run `highwater cluster upgrade finish`"
-    );
-    Err(Rejection::new(ErrorCode::UnsupportedVersion, message))
-}
-
 /// Rejects a rule that would be stored and never apply.
 fn check_effect(image: &Image, acl: &Acl) -> Result<(), Rejection> {
     acl.check_with_groups().or_else(|reason| invalid(&reason))?;
     let principal = &acl.principal;
     if principal.starts_with(GROUP) {
-        return image.check_teams();
+        return Ok(());
     }
     let user = principal.strip_prefix("User:").unwrap_or(principal);
     let reason = match user {
@@ -568,8 +549,7 @@ fn parse(creation: &AclCreation) -> Result<Acl, Rejection> {
     })
 }
 
-fn deletion_filter(image: &Image, filter: &DeleteAclsFilter, rules_read: usize) -> Result<AclFilter, Rejection> {
-    check_level(image)?;
+fn deletion_filter(filter: &DeleteAclsFilter, rules_read: usize) -> Result<AclFilter, Rejection> {
     check_rules_read(rules_read)?;
 
     let numbers = [filter.resource_type_filter, filter.pattern_type_filter, filter.operation, filter.permission_type];

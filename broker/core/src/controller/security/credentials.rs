@@ -13,7 +13,6 @@ use super::super::change::{Change, CredentialChange, CredentialRemovedChange, Ki
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Reply, error_fields};
-use super::check_level;
 use crate::controller::subscriptions::pause_those_of;
 use crate::rejection::Rejection;
 
@@ -226,7 +225,6 @@ fn add_edit(image: &Image, earlier: Option<UserOutcome<'_>>, edit: &CredentialEd
         changes = earlier.changes.unwrap_or_default();
     }
 
-    check_level(image)?;
     changes.extend(checked(image, edit)?);
     Ok(changes)
 }

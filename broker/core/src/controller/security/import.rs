@@ -13,14 +13,13 @@ use super::super::change::Change;
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Reply, error_fields};
-use super::check_level;
 use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism, checked};
 use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
 pub(in super::super) fn import(image: &Image, request: &ImportUsersRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
     let mut response = ImportUsersResponse::default();
-    if let Err(rejection) = check_level(image).and_then(|()| check_names(&request.users)) {
+    if let Err(rejection) = check_names(&request.users) {
         (response.error_code, response.error_message) = error_fields(rejection);
         return (Vec::new(), Reply::ImportUsers(response));
     }

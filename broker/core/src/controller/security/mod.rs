@@ -8,7 +8,6 @@ pub mod user_groups;
 
 use std::fmt;
 
-use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
 
 use self::acls::{Acls, Subject};
@@ -18,7 +17,6 @@ use self::user_groups::{GroupSources, UserGroups};
 use super::Reply;
 use super::change::{Change, Kind, SecretChange};
 use super::image::Image;
-use crate::rejection::Rejection;
 
 /// The principal of a node that acts for itself, and may do everything. Those of all clients begin with `User:`.
 pub const NODE_PRINCIPAL: &str = "Node:highwater";
@@ -104,15 +102,8 @@ impl Security {
 
 /// Keeps the first secret that a broker offers.
 pub(super) fn create_secret(image: &Image, secret: &ClusterSecret) -> (Vec<Change>, Reply) {
-    let is_wanted = image.has_security() && image.security.secret.is_none();
-    (is_wanted.then(|| Kind::ClusterSecret(secret.as_change()).into()).into_iter().collect(), Reply::Accepted)
-}
-
-/// Rejects changes that brokers of older releases would skip: one of them could let in who is forbidden.
-pub fn check_level(image: &Image) -> Result<(), Rejection> {
-    if image.has_security() {
-        return Ok(());
+    if image.security.secret.is_some() {
+        return (Vec::new(), Reply::Accepted);
     }
-    let message = "users, ACLs and quotas need highwater.version 2: upgrade all brokers, then run `highwater cluster upgrade finish`";
-    Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()))
+    (vec![Kind::ClusterSecret(secret.as_change()).into()], Reply::Accepted)
 }

@@ -15,7 +15,6 @@ use super::super::change::{Change, Kind, QuotaChange, QuotaSubject};
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Reply, error_fields};
-use super::check_level;
 use crate::rejection::Rejection;
 
 /// Values that are whole numbers may differ from one by this much, as in Kafka.
@@ -257,7 +256,7 @@ pub(in super::super) fn alter(
     let mut room = room(image).within_memory(free_bytes);
     let mut entries = Vec::new();
     for entry in &request.entries {
-        let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry, &mut room)) {
+        let (error_code, error_message) = match checked(image, entry, &mut room) {
             Ok(of_entry) => {
                 changes.extend(of_entry);
                 (0, None)

@@ -145,7 +145,6 @@ pub(in crate::controller) fn changes(
     members: Vec<MemberChange>,
     free_bytes: usize,
 ) -> Result<Vec<Change>, Rejection> {
-    image.check_teams()?;
     let mut groups = image.security.user_groups.clone();
     let mut changes = Vec::new();
     for member in members {

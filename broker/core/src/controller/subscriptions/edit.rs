@@ -60,7 +60,7 @@ impl Edit<'_> {
             is_paused: false,
             topics: topics_of(&given),
             owner: self.owner.clone(),
-            owner_state: OwnerState::Present.as_stored(image),
+            owner_state: OwnerState::Present,
             starts: BTreeMap::new(),
             settings: Ok(DeliverySettings::parse(&given).map_err(invalid)?),
             missing: BTreeSet::new(),
@@ -98,7 +98,7 @@ impl Edit<'_> {
         let named = self.settings.iter().filter_map(|setting| Some(normalized(&setting.name, None).ok()?.0));
         new.missing = new.still_missing(old, &named.collect());
         new.owner = self.owner.clone();
-        new.owner_state = OwnerState::Present.as_stored(image);
+        new.owner_state = OwnerState::Present;
         new.revision += 1;
         Ok(Edited { subscription: new, secret, changed })
     }

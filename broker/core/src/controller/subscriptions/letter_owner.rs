@@ -3,7 +3,7 @@
 use super::Owner;
 use crate::config::Settings;
 
-/// The group setting in which nodes keep the owner, from `highwater.version` 15 on. Clients neither see nor set it.
+/// The group setting in which nodes keep the owner. Clients neither see nor set it.
 pub const LETTER_OWNER: &str = "errors.deadletterqueue.owner";
 
 const ADMINISTRATOR: &str = "administrator";

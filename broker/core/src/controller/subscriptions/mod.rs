@@ -130,13 +130,12 @@ impl Subscription {
     }
 }
 
-/// Checks that all nodes know subscriptions.
+/// Checks that `share.version` allows queues, which subscriptions are built on.
 pub fn check_level(image: &Image) -> Result<(), Rejection> {
     if image.share_version() >= 1 {
         return Ok(());
     }
-    let message = "subscriptions need highwater.version 6 and share.version 1: upgrade all nodes, then run \
-                   `highwater cluster upgrade finish`";
+    let message = "subscriptions need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
     Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()))
 }
 
@@ -144,11 +143,8 @@ pub fn check_level(image: &Image) -> Result<(), Rejection> {
 pub fn check(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     check_level(image)?;
     check_name(&new.name)?;
-    let settings = new.settings.as_ref().map_err(|why| Rejection::new(ErrorCode::InvalidConfig, why.clone()))?;
-    if settings.decodes && !image.has_registry() {
-        let message =
-            "as=schema needs highwater.version 7: upgrade all nodes, then run `highwater cluster upgrade finish`";
-        return Err(Rejection::new(ErrorCode::UnsupportedVersion, message.to_owned()));
+    if let Err(why) = &new.settings {
+        return Err(Rejection::new(ErrorCode::InvalidConfig, why.clone()));
     }
     if new.given.contains_key(SECRET_URL) && !image.has_secret_urls() {
         let message =

@@ -19,13 +19,6 @@ pub enum OwnerState {
     Deleted = 2,
 }
 
-impl OwnerState {
-    /// Older releases would drop the state.
-    pub(super) fn as_stored(self, image: &Image) -> Self {
-        if image.has_teams() { self } else { Self::Unknown }
-    }
-}
-
 impl Subscription {
     /// Whether the cluster has a password for its owner.
     pub fn has_owner_password(&self, image: &Image) -> bool {
@@ -53,8 +46,7 @@ pub(in crate::controller) fn pause_those_of(image: &Image, user: &str) -> Vec<Ch
     let mut changes = Vec::new();
     for subscription in image.subscriptions() {
         if subscription.owner.principal.strip_prefix("User:") == Some(user) && !subscription.owner.is_administrator {
-            let owner_state = OwnerState::Deleted.as_stored(image);
-            let paused = Subscription { owner_state, ..subscription.with_paused(true) };
+            let paused = Subscription { owner_state: OwnerState::Deleted, ..subscription.with_paused(true) };
             changes.push(Kind::Subscription(Box::new(paused.as_change())).into());
         }
     }

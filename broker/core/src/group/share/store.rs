@@ -295,9 +295,7 @@ impl<'a> StoreDraft<'a> {
         out.extend(self.topics.into_values());
         for (id, ChangedQueue { mut queue, delayed, failed }) in self.queues {
             let partition = (id.topic_id, id.partition);
-            if self.image.has_queue_ranges() {
-                write_ranges(&id, &mut queue, self.machine.queues_of(&id.group).ranges(partition), out);
-            }
+            write_ranges(&id, &mut queue, self.machine.queues_of(&id.group).ranges(partition), out);
             out.push(Change::queue(&id.group, partition, Some(&queue.value())));
 
             let stored = self.machine.queues_of(&id.group).delayed(partition);

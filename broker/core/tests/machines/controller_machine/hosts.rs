@@ -79,21 +79,3 @@ fn a_stored_rule_that_can_never_match_can_be_deleted() {
     bench.machine = ControllerMachine::load(&snapshot).expect("loads");
     assert_eq!(bench.run(&Command::parse("delete-acls topic:t principal=Group:a host=localhost")), "1 acls None\n");
 }
-
-#[test]
-fn what_older_brokers_would_ignore_waits_for_the_upgrade() {
-    let mut bench = TestController::new();
-    bench.run(&Command::parse("register 1 group.version=0-1 highwater.version=1-3"));
-    for (host, is_stored) in [("10.0.0.1", true), ("::1", true), ("10.0.0.0/8", false), ("0:0:0:0:0:0:0:1", false)] {
-        let answer = bench.run(&Command::parse(&format!("acl deny User:a read topic:t host={host}")));
-        assert!(answer.contains(if is_stored { "acl None" } else { "cluster upgrade finish" }), "{host}: {answer}");
-    }
-}
-
-#[test]
-fn a_rule_for_a_group_waits_for_the_upgrade() {
-    let mut bench = TestController::new();
-    bench.run(&Command::parse("register 1 group.version=0-1 highwater.version=1-14"));
-    let answer = bench.run(&Command::parse("acl deny Group:a read topic:t"));
-    assert!(answer.contains("cluster upgrade finish"), "{answer}");
-}

@@ -65,15 +65,3 @@ fn every_edit_is_stored_once_and_survives_a_snapshot() {
 fn a_snapshot_of_level_7_is_read() {
     golden::compare(&edited(1), "controller_level_7.snapshot");
 }
-
-#[test]
-fn nothing_is_stored_before_all_nodes_know_schemas() {
-    let mut bench = TestController::new();
-    bench.run(&Command::parse("register 1 highwater.version=1-6"));
-    let edit = Registry::default().edit(&SubjectName::new(".", "a"), Action::Register(Box::default()), u64::MAX);
-    let schema = bench.decide(Request::EditRegistry(edit.expect("the registry is empty").into()));
-    let topic = bench.run(&Command::parse("create t partitions=1 replicas=1 set:value.schema.validation=id"));
-    for reply in [schema, topic] {
-        assert!(reply.contains("schemas need highwater.version 7"), "{reply}");
-    }
-}

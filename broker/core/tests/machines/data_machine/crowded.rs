@@ -70,12 +70,10 @@ impl TestPartition {
 /// A producer above the limit got POLICY_VIOLATION, which clients do not retry, and nothing told the operator.
 #[test]
 fn a_producer_above_the_limit_waits_until_others_are_idle() {
-    const LIMIT: i64 = 20_000;
-    let mut partition = TestPartition { has_time_marks: false, ..TestPartition::new() };
+    const LIMIT: i64 = 250_000;
+    let mut partition = TestPartition::new();
     partition.send_once_each(0..LIMIT);
-    let last_batch = partition.last();
     partition.pass_seconds(355);
-    assert_eq!(partition.last(), last_batch, "time marks wait for the upgrade");
 
     assert_eq!(partition.send(LIMIT, 0), Err(ErrorCode::NotEnoughReplicas));
     assert!(partition.machine.is_at_producer_limit(Monotonic(partition.now)));

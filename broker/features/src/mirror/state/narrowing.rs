@@ -48,12 +48,6 @@ impl Pass<'_> {
     }
 
     fn note_narrowed(&self, acl: &Acl, has_parts: bool) {
-        if !self.shell.image().has_teams() {
-            let message = "nodes of an older release would copy ACLs that reach beyond --topics: run `highwater cluster upgrade \
-                           finish`, or use --no-acls or --all-acls";
-            self.note(Severity::Blocking, FindingKind::Acl, "", message);
-        }
-
         let result = if has_parts { "is copied only for" } else { "is not copied, because it is not about" };
         let message = format!(
             "{} {result} the mirrored topics and their clients: add what is needed with `highwater acl`",

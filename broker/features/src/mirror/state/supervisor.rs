@@ -54,7 +54,7 @@ pub async fn run(shell: Arc<Shell>) {
 
             let new = image.mirrors.get(&old.name).filter(|new| new.uuid() == id);
             let is_promoted = new.is_some_and(|new| new.is_promoted);
-            if is_promoted && !old.is_promoted && image.has_histories() {
+            if is_promoted && !old.is_promoted {
                 keep_findings(&shell, &old).await;
             }
 
@@ -69,7 +69,6 @@ pub async fn run(shell: Arc<Shell>) {
             continue;
         }
         for mirror in image.mirrors.iter() {
-            debug_assert!(image.has_mirrors(), "a mirror exists before highwater.version 9 (mirror rule 11)");
             running
                 .entry(mirror.uuid())
                 .or_insert_with(|| MirrorTasks { mirror: Arc::clone(mirror), tasks: start(&shell, mirror) });

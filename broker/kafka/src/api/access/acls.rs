@@ -1,7 +1,6 @@
 //! ACLs: DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31). The controller decides about changes.
 
 use highwater_core::controller::security::acls::{deletion_filters, parse_filter};
-use highwater_core::controller::security::check_level;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Permission;
@@ -156,7 +155,7 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection
             "No Authorizer is configured: set tls.dir or authorizer.class.name on each node.".to_owned(),
         ));
     }
-    check_level(&context.shell.image())
+    Ok(())
 }
 
 impl ChangeRequest for CreateAclsRequest {

@@ -14,7 +14,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityReques
         principal: session.principal.clone(),
         name: session.name.clone(),
         has_all_groups: !session.token_groups.is_incomplete,
-        may_do_everything: context.shell.authorizer.allows_everything(&context.shell.image(), session),
+        may_do_everything: context.shell.authorizer.allows_everything(session),
         ..DescribeIdentityResponse::default()
     };
     if !request.with_rights {

@@ -3,7 +3,6 @@
 use highwater_core::controller::image::Image;
 use highwater_core::controller::prefix_limits::PrefixLimits;
 use highwater_core::controller::{Reply, Request};
-use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::Amount;
@@ -27,10 +26,6 @@ const NAMED_TOPICS: usize = 10;
 pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actions: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         return context.respond(&failed(code, missing_right(Operation::Alter)));
-    }
-    // A controller of an older release could not say what is wrong.
-    if let Err(Rejection { code, message }) = context.shell.image().check_teams() {
-        return context.respond(&failed(code, message));
     }
 
     let shell = context.shell.clone();

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::controller::security::check_level;
 use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, Rate, address_name};
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
@@ -160,8 +159,7 @@ fn named_entity(change: &asked::EntryData) -> Vec<altered::EntityData> {
 }
 
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
-    context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))?;
-    check_level(&context.shell.image())
+    context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))
 }
 
 impl ChangeRequest for AlterClientQuotasRequest {

@@ -21,10 +21,6 @@ pub(crate) fn alter(context: &RequestContext, request: AlterUserGroupsRequest, a
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Alter))));
     }
-    // A leader of an older release could not decode the request.
-    if let Err(rejection) = context.shell.image().check_teams() {
-        return context.respond(&failed(rejection));
-    }
 
     let reply = context.shell.ask_controller(Request::AlterUserGroups(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Image;
-use highwater_core::controller::security::check_level;
 use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
@@ -122,8 +121,7 @@ fn upsertion(given: ScramCredentialUpsertion) -> CredentialEdit {
 }
 
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
-    context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))?;
-    check_level(&context.shell.image())
+    context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))
 }
 
 impl ChangeRequest for AlterUserScramCredentialsRequest {

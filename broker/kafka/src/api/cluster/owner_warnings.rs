@@ -15,8 +15,7 @@ const WARNINGS: usize = 20;
 /// Only the controller's leader has them, so that each shows once.
 pub(super) fn current(shell: &Shell) -> Vec<String> {
     let image = shell.image();
-    // Before that level, the advice would not help.
-    if shell.node.controller().serving().is_none() || !image.has_teams() {
+    if shell.node.controller().serving().is_none() {
         return Vec::new();
     }
 

@@ -78,7 +78,7 @@ fn named(view: &RemoteView<'_>, rights: &Rights<'_>, name: String) -> Option<Rem
 
 impl<'a> RemoteView<'a> {
     pub fn new(shell: &'a Shell, image: &'a Image) -> Self {
-        let has_jobs = image.has_tiering() && shell.buckets.current().is_some();
+        let has_jobs = shell.buckets.current().is_some();
         let unknown_led_ms = if has_jobs { 0 } else { milliseconds(shell.clocks.uptime()) };
         Self { shell, image, now: shell.clock().wall, backup_ms: shell.node.remote_config().backup_ms, unknown_led_ms }
     }
@@ -101,7 +101,8 @@ impl<'a> RemoteView<'a> {
             is_needed: self.backup_ms.is_some()
                 || self.image.is_restoring()
                 || self.image.tiered_topics().next().is_some(),
-            has_feature_level: self.image.has_tiering(),
+            // The command line of 0.5.0 reports a problem without this.
+            has_feature_level: true,
             uptime_ms: milliseconds(shell.clocks.uptime()),
             problem: shell.buckets.problem().or(status.failure).map(shortened),
             ownership: ownership.to_owned(),

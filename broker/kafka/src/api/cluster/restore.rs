@@ -117,7 +117,6 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
         Rejection::new(ErrorCode::InvalidRequest, format!("unknown operation {}: upgrade the nodes", request.operation))
     })?;
     if operation == RestoreOperation::Dismiss {
-        context.shell.image().check_histories()?;
         if !request.validate_only {
             make_step(&context.shell, Step::dismiss_findings()).await?;
         }

@@ -44,13 +44,6 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
              that has it, as with `highwater certificates DIR --renew --host {host}`"
         )
     }));
-    if shell.node.store().has_journal_apart() && shell.image().lacks_journal_links() {
-        warnings.push(
-            "cannot return to the previous release, because its journal has moved: finish the upgrade, or restart it with \
-             log.journal.dir set to its data directory"
-                .to_owned(),
-        );
-    }
     if shell.node.is_set_aside(config.node_id) {
         warnings.push(
             "leaves its leaderships to other nodes because of a slow disk or a broken link, as far as it has working links with \

@@ -22,7 +22,6 @@ use uuid::Uuid;
 use crate::api::leaders::changing::leadership_transfers;
 use crate::api::leaders::current::PartitionLeader;
 use crate::api::leaders::leaderless::has_majority;
-use crate::api::request::errors::NO_TRANSACTIONS;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
@@ -56,7 +55,7 @@ pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _:
 /// Returns the topic of the coordinators if it does not exist yet, and the client may see one of those it asks for.
 fn missing_topic(context: &RequestContext, request: &FindCoordinatorRequest) -> Option<&'static str> {
     let image = context.shell.image();
-    let topic = coordinator_topic(&image, request.key_type).filter(|topic| image.topic(topic).is_none())?;
+    let topic = coordinator_topic(request.key_type).filter(|topic| image.topic(topic).is_none())?;
     let rights = context.rights(&image);
     let mut keys = keys(request, context.version);
     let may_see_any = keys.any(|key| rights.may(Operation::Describe, resource(request.key_type, key)));
@@ -69,10 +68,10 @@ fn resource(key_type: i8, key: &str) -> Resource<'_> {
 }
 
 /// Returns the topic whose partition leaders are the coordinators of this type, if the cluster has such coordinators.
-fn coordinator_topic(image: &Image, key_type: i8) -> Option<&'static str> {
+fn coordinator_topic(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(OFFSETS_TOPIC),
-        TRANSACTION if image.has_transactions() => Some(TRANSACTIONS_TOPIC),
+        TRANSACTION => Some(TRANSACTIONS_TOPIC),
         _ => None,
     }
 }
@@ -122,7 +121,7 @@ fn coordinator_partitions<'a>(
     request: &'a FindCoordinatorRequest,
     version: i16,
 ) -> impl Iterator<Item = (Uuid, i32)> + 'a {
-    let topic = coordinator_topic(image, request.key_type).and_then(|topic| image.topic(topic));
+    let topic = coordinator_topic(request.key_type).and_then(|topic| image.topic(topic));
     keys(request, version).filter_map(move |key| topic.map(|topic| (topic.id, coordinator_partition(topic, key))))
 }
 
@@ -156,15 +155,8 @@ fn describe_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Coordin
     }
 }
 
-/// Returns an error code that makes a transactional producer fail at once, and show the message. librdkafka, which uses
-/// old versions, retries all other codes until its timeout. The Java client would hide the message with this code.
-fn no_transactions(version: i16) -> ErrorCode {
-    if version < BATCHED { ErrorCode::TransactionalIdAuthorizationFailed } else { ErrorCode::InvalidRequest }
-}
-
 /// Checks that the client may see a key, and that the cluster has coordinators for it.
 fn check_key(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<(), Rejection> {
-    let Rights { context, image } = rights;
     if matches!(key_type, GROUP | TRANSACTION)
         && let Err(code) = rights.require(Operation::Describe, resource(key_type, key))
     {
@@ -173,9 +165,6 @@ fn check_key(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<(), Rejecti
     match key_type {
         GROUP => {}
         TRANSACTION => {
-            if !image.has_transactions() {
-                return Err(Rejection::new(no_transactions(context.version), NO_TRANSACTIONS.to_owned()));
-            }
             if key.is_empty() {
                 return Err(Rejection::new(
                     ErrorCode::InvalidRequest,
@@ -196,7 +185,7 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
     check_key(rights, key_type, key)?;
 
     let Rights { context, image } = rights;
-    let name = coordinator_topic(image, key_type).unwrap_or(OFFSETS_TOPIC);
+    let name = coordinator_topic(key_type).unwrap_or(OFFSETS_TOPIC);
     let Some(topic) = image.topic(name) else {
         return Err(Rejection::new(ErrorCode::CoordinatorNotAvailable, format!("the topic {name} does not exist yet")));
     };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::mirrors::{self, Action, CONFLICT, Edit, Mirror, Pause, not_found, own_topic};
+use highwater_core::controller::mirrors::{Action, CONFLICT, Edit, Mirror, Pause, not_found, own_topic};
 use highwater_core::rejection::Rejection;
 use highwater_features::mirror::promotion::Attempt;
 use highwater_features::mirror::settings::without_secrets;
@@ -59,8 +59,6 @@ async fn operate(
     use MirrorOperation::{Alter, Create, Delete, Pause, Promote, Resume, Resync};
 
     let operation = operation(request).map_err(|why| Rejection::new(ErrorCode::InvalidRequest, why))?;
-    // A controller of an older release could not decode the request.
-    mirrors::check_level(&shell.image())?;
     if operation == Create {
         return settings::create(shell, request, response).await;
     }

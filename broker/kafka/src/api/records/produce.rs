@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::controller::image::Image;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::data::{Acks, BadRecord, BatchTransaction, DataMachine, Reply, Request};
 use highwater_core::rejection::Rejection;
@@ -40,7 +39,7 @@ use super::schemas::{Validator, passes_at_once};
 use super::{decompression_turn, disk_limit};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
-use crate::api::request::errors::{NO_TRANSACTIONS, replica_error_code};
+use crate::api::request::errors::replica_error_code;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
@@ -525,7 +524,7 @@ fn prepare_partition(
     }
 
     let mut batch = records.unwrap_or_default();
-    let transaction = batch_transaction(rights.image, &batch, options)?;
+    let transaction = batch_transaction(&batch, options)?;
     let header = validate(&batch).map_err(|error| ProduceError::from_records_error(&error, log_start))?;
     batch.truncate(header.total_bytes());
     check_against_request(&header, options, log_start)?;
@@ -628,11 +627,7 @@ fn unavailable_message(target: &PartitionName<'_>, code: ErrorCode) -> String {
 }
 
 /// Returns the transaction of a batch, if it is part of one.
-fn batch_transaction(
-    image: &Image,
-    batch: &[u8],
-    options: &ProduceOptions,
-) -> Result<Option<BatchTransaction>, ProduceError> {
+fn batch_transaction(batch: &[u8], options: &ProduceOptions) -> Result<Option<BatchTransaction>, ProduceError> {
     let Some(transactional_id) = options.transactional_id.clone() else { return Ok(None) };
     if options.has_many_producers {
         let message = "all transactional batches of a request must have the same producer id".to_owned();
@@ -640,9 +635,6 @@ fn batch_transaction(
     }
     if !BatchHeader::decode(batch).is_ok_and(|header| header.is_transactional()) {
         return Ok(None);
-    }
-    if !image.has_transactions() {
-        return Err(ProduceError::plain(ErrorCode::TransactionalIdNotFound, NO_TRANSACTIONS.to_owned()));
     }
     let adds = options.version >= ADDS_PARTITIONS;
     Ok(Some(BatchTransaction { transactional_id, adds, timeout_ms: options.timeout_ms }))

@@ -96,7 +96,7 @@ impl RequestContext {
         RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
     ) -> Self {
         let image = shell.image();
-        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&image, session);
+        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(session);
         let shell = Arc::clone(shell);
         let session = Arc::clone(session);
         let rights_checked = RightsChecked::not_yet();

@@ -5,10 +5,6 @@ use highwater_core::rejection::Rejection;
 use highwater_node::{Partition, ReplicaError};
 use highwater_protocol::error_code::ErrorCode;
 
-/// Why a cluster that is being upgraded rejects transactions.
-pub(crate) const NO_TRANSACTIONS: &str =
-    "transactions need highwater.version 3: upgrade all brokers, then run `highwater cluster upgrade finish`";
-
 /// Returns Kafka's error code for a replica's rejection.
 pub(crate) fn replica_error_code(rejection: &ReplicaError) -> ErrorCode {
     match rejection {

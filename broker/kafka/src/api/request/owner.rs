@@ -16,7 +16,7 @@ impl RequestContext {
             principal: self.session.principal.clone(),
             address: self.client.address.ip().to_canonical(),
             is_administrator: self.session.is_administrator,
-            has_token: self.shell.image().has_teams() && self.session.token_groups != TokenGroups::default(),
+            has_token: self.session.token_groups != TokenGroups::default(),
         }
     }
 

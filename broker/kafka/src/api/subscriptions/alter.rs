@@ -75,7 +75,6 @@ async fn operate(
             return Err(invalid("only creating and altering take settings".to_owned()));
         }
         Pause | Resume => {
-            // A controller of an older release could not decode the request.
             subscriptions::check_level(&image)?;
             Request::PutSubscription(Box::new(stored()?.with_paused(operation == Pause)))
         }

@@ -36,11 +36,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
         return context.respond(&init_failed(ErrorCode::InvalidTransactionTimeout));
     }
     if let Some(id) = request.transactional_id.clone() {
-        if context.shell.image().has_transactions() {
-            return transactions::init(context, id, &request);
-        }
-        // Clients learn this from FindCoordinator. This code is fatal for clients that come here first.
-        return context.respond(&init_failed(ErrorCode::TransactionalIdAuthorizationFailed));
+        return transactions::init(context, id, &request);
     }
     // It has no ids and gets none. After an error, clients would ask this node again, and not one that may work.
     let node = &context.shell.node;

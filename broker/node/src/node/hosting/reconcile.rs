@@ -100,6 +100,11 @@ impl Hosting {
             return Ok(());
         }
 
+        // A replica would write formats that the releases of the other nodes may not know.
+        if !image.has_base_level() {
+            return Ok(());
+        }
+
         let mut may_serve = node.context.progress.begin_serving();
         if planted!(GoneMadeAnew) {
             may_serve = true;

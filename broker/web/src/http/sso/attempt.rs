@@ -41,9 +41,9 @@ impl SignOnAttempt {
     /// Returns the value of the cookie.
     pub(super) fn sign(&self, shell: &Shell) -> Result<String, HttpError> {
         let text = URL_SAFE_NO_PAD.encode(json!(self).to_string());
-        let too_old = "it needs highwater.version 2: run `highwater cluster upgrade finish`";
+        let no_secret = "the cluster has not stored its secret yet: try again";
         let signature =
-            signature(shell, &text).ok_or_else(|| HttpError::new(ErrorCode::UnsupportedVersion, too_old))?;
+            signature(shell, &text).ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, no_secret))?;
         Ok(format!("{text}.{signature}"))
     }
 

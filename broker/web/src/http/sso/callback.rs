@@ -84,9 +84,8 @@ async fn log_in(
     let (login, token_lifetime) = console.login_of(shell, &tokens, Some(&attempt.secrets.nonce)).await?;
 
     let refresh_token = tokens.refresh_token.filter(|token| token.len() <= REFRESH_TOKEN_BYTES);
-    let renewal_time = if shell.image().has_provider_tokens() { client.renewal_time } else { None };
-    let (Some(token), Some(renewal_time)) = (refresh_token, renewal_time) else {
-        if renewal_time.is_some() {
+    let (Some(token), Some(renewal_time)) = (refresh_token, client.renewal_time) else {
+        if client.renewal_time.is_some() {
             tracing::info!(
                 user = login.user,
                 "a session cannot be renewed, because the identity provider sent no refresh token: allow those for its client, \

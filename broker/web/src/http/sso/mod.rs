@@ -84,7 +84,7 @@ async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
     let query = Query::of(request)?;
     query.allow(&[&["to"]])?;
 
-    let is_renewable = console.client.renewal_time.is_some() && shell.image().has_provider_tokens();
+    let is_renewable = console.client.renewal_time.is_some();
     let attempt = SignOnAttempt::new(shell, query.get("to").unwrap_or_default(), is_renewable)?;
     console.redirect(shell, request, &attempt).await
 }

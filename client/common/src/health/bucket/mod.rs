@@ -31,10 +31,6 @@ pub(super) fn examine(health: &mut Health, remote: &Remote, cluster_id: &str, fr
     if health.bucket.is_none() && !is_needed {
         return;
     }
-    if remote.buckets.values().all(|bucket| !bucket.has_feature_level) {
-        // Nobody can finish the upgrade before the last node has the new release.
-        return report(health, low_level(), is_needed && remote.buckets.len() == free_bytes.len());
-    }
 
     let faults = nodes::faults(remote, cluster_id);
     let at_fault: Vec<i32> = faults.iter().flat_map(|fault| fault.brokers.clone()).collect();
@@ -67,12 +63,6 @@ fn report(health: &mut Health, problem: Problem, is_urgent: bool) {
     } else {
         health.warnings.push(problem.to_string());
     }
-}
-
-fn low_level() -> Problem {
-    let cause = "a bucket is set, but highwater.version is below 8".to_owned();
-    let effects = vec!["there are no backups, and no topic can be tiered".to_owned()];
-    problem(Vec::new(), cause, effects, "Once all nodes have the new release, run `highwater cluster upgrade finish`")
 }
 
 /// Adds to the advice for each full disk whose node has a bucket that works.

@@ -21,7 +21,7 @@ fn healthy() -> Remote {
     for node in 1..=3 {
         let mut bucket = NodeBucket::default();
         (bucket.url, bucket.owner) = (Some("s3://b".to_owned()), BucketOwner::Ours);
-        (bucket.is_needed, bucket.has_feature_level, bucket.backup_interval) = (true, true, Some(MINUTE));
+        (bucket.is_needed, bucket.backup_interval) = (true, Some(MINUTE));
         remote.buckets.insert(node, bucket);
 
         let mut partition = RemotePartition::default();
@@ -91,17 +91,11 @@ fn an_owner_that_is_not_ours_has_its_causes_named() {
 }
 
 #[test]
-fn a_rolling_restart_can_bring_a_bucket_or_a_new_release() {
+fn a_rolling_restart_can_bring_a_bucket() {
     let mut unused = changed(|bucket, _| bucket.url = None);
     unused.partitions.clear();
     unused.buckets.values_mut().for_each(|bucket| (bucket.is_needed, bucket.backup_interval) = (false, None));
     check(&unused, &[], &["remote.bucket is not set on node 2"]);
-
-    let mut old = healthy();
-    old.buckets.values_mut().for_each(|bucket| bucket.has_feature_level = false);
-    check(&old, &["cluster upgrade finish"], &[]);
-    old.buckets.remove(&3);
-    check(&old, &[], &["cluster upgrade finish"]);
 }
 
 #[test]

@@ -1,9 +1,5 @@
 //! The beginning and the end of a mirror.
 
-use highwater_core::controller::features::Supported;
-use highwater_protocol::message::UpdateFeaturesRequest;
-use highwater_protocol::message::update_features_request::FeatureUpdateKey;
-
 use super::*;
 
 fn is_read_only(world: &mut World) -> Verdict {
@@ -86,26 +82,5 @@ fn a_partition_that_nobody_has_compared_is_not_promoted() {
         ensure(edit(world, promotion(1))? != Reply::Accepted, "the new partition is promoted")?;
         edit(world, promotion(2))?;
         wait_until_promoted(world)
-    });
-}
-
-#[test]
-fn mirrors_wait_for_the_end_of_an_upgrade() {
-    check_run(&[(Core::MirrorBeforeUpgrade.into(), "before the upgrade")], || {
-        let mut world = World::new(1, 1);
-        world.install(0, Supported([("highwater.version".to_owned(), 1..=8)].into()));
-        let world = &mut world.scheduled()?;
-        world.install(0, Supported::default());
-        restart(world, &[0])?;
-        world.live(4000)?;
-        ensure(edit(world, Action::Put(mirror()))? != Reply::Accepted, "a mirror is created before the upgrade ends")?;
-
-        let level =
-            FeatureUpdateKey { feature: "highwater.version".to_owned(), max_version_level: 9, ..Default::default() };
-        world.control(Request::UpdateFeatures(UpdateFeaturesRequest {
-            feature_updates: vec![level],
-            ..Default::default()
-        }))?;
-        ensure(edit(world, Action::Put(mirror()))? == Reply::Accepted, "the controller rejects the mirror")
     });
 }

@@ -1,14 +1,10 @@
 //! Uploads while leaders change, replicas move and transactions are open.
 
-use highwater_core::controller::features::Supported;
-use highwater_protocol::message::UpdateFeaturesRequest;
-use highwater_protocol::message::update_features_request::FeatureUpdateKey;
 use highwater_protocol::records::marker::Marker;
 use highwater_simulator::session::{Call, Protocol, Session};
 use highwater_storage::planted::Bug as Storage;
 
 use super::*;
-use crate::schedule::restart;
 
 /// The old leader's upload arrives after the new one's, and it even leads again by then.
 #[test]
@@ -124,28 +120,5 @@ fn a_replica_that_joins_during_an_upload_serves_all_records() {
         world.lead(x, 3)?;
         leave_disks(world, x, 2)?;
         ends_with(world, x, &["a", "b"])
-    });
-}
-
-/// A node of the last release would skip the commands that add rows, and could lead later.
-#[test]
-fn tiering_waits_for_the_last_node_of_an_upgrade() {
-    check_run(&[(Core::TieringBeforeUpgrade.into(), "1 of 3")], || {
-        let mut world = World::new(1, 3).with_bucket(plan());
-        (0..3).for_each(|host| world.install(host, Supported([("highwater.version".to_owned(), 1..=7)].into())));
-        let (mut world, x) = begin(world)?;
-        let level =
-            FeatureUpdateKey { feature: "highwater.version".to_owned(), max_version_level: 8, ..Default::default() };
-        let finish = UpdateFeaturesRequest { feature_updates: vec![level], ..UpdateFeaturesRequest::default() };
-        for host in 0..3 {
-            world.install(host, Supported::default());
-            restart(&mut world, &[host])?;
-            world.live(4000)?;
-            world.control(Request::UpdateFeatures(finish.clone()))?;
-            let is_tiered = world.configure_topic(TOPIC, TIERED)?;
-            ensure(is_tiered == (host == 2), &format!("{} of 3 nodes are upgraded; tiered: {is_tiered}", host + 1))?;
-        }
-        segment(&mut world, x, "a")?;
-        leave_disks(&mut world, x, 1)
     });
 }

@@ -3,11 +3,9 @@
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
-use highwater_core::controller::features::Supported;
 use highwater_core::data::Acks;
 use highwater_protocol::message::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
-use highwater_protocol::message::update_features_request::FeatureUpdateKey;
-use highwater_protocol::message::{CreateTopicsRequest, DeleteTopicsRequest, UpdateFeaturesRequest};
+use highwater_protocol::message::{CreateTopicsRequest, DeleteTopicsRequest};
 
 use super::*;
 
@@ -146,29 +144,6 @@ fn s22_a_transactional_batch_is_acknowledged_when_it_is_committed() {
         }
         world.succeed(producer, COMMIT)?;
         world.ends_with(x, &["output"])
-    });
-}
-
-/// A node of the last release would fold transactional batches as plain ones. The simulator runs neither that release nor the
-/// request handlers. So this checks what the handlers ask the image, during a rolling upgrade.
-#[test]
-fn s23_transactions_wait_for_the_last_node_of_an_upgrade() {
-    check_run(&[(Core::TransactionsBeforeUpgrade.into(), "1 of 3")], || {
-        let feature = "highwater.version".to_owned();
-        let mut world = World::new(1, 3);
-        (0..3).for_each(|host| world.install(host, Supported([(feature.clone(), 1..=2)].into())));
-        let mut world = world.scheduled()?;
-        let update = FeatureUpdateKey { feature, max_version_level: 3, ..Default::default() };
-        let finish = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
-        for host in 0..3 {
-            world.install(host, Supported::default());
-            restart(&mut world, &[host])?;
-            world.live(4000)?;
-            world.control(Request::UpdateFeatures(finish.clone()))?;
-            let allowed = [0, 1, 2].map(|host| world.node(host).image().has_transactions());
-            ensure(allowed == [host == 2; 3], &format!("{} of 3 nodes are upgraded; allowed: {allowed:?}", host + 1))?;
-        }
-        Ok(())
     });
 }
 

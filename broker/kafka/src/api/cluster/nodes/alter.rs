@@ -75,8 +75,7 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         Operation::Cancel(()) => describe_moves(&image, image.operations.moves.values()),
         operation => describe_moves(&image, operation.moves().iter()),
     };
-    // A controller of an older release could not decode the request.
-    if request.validate_only || !image.has_operations() {
+    if request.validate_only {
         operation.check(&image)?;
         return Ok(moves);
     }
@@ -113,7 +112,7 @@ async fn wait_for_addresses(shell: &Shell) {
 }
 
 fn lacks_an_address(image: &Image) -> bool {
-    if !image.has_operations() || image.brokers.len() <= 1 {
+    if image.brokers.len() <= 1 {
         return false;
     }
     image.brokers.values().any(|broker| !broker.is_fenced && !image.operations.nodes.contains_key(&broker.node_id))

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
-use highwater_core::controller::topics::is_internal;
 use highwater_core::rejection::Rejection;
 use highwater_features::backup::{LostOffsets, Restore};
 use highwater_node::{Node, NodeUsage};
@@ -157,20 +156,9 @@ fn check(
         _ if partition.has_majority(can_vote) && !has_unknown_voters(partition) => {
             "a majority of the replicas is available, and will elect a leader without losing records".to_owned()
         }
-        (NodeOperation::RecoverEmpty, _) if !image.has_histories() && has_backup(shell, image, &topic.name) => {
-            "an empty partition would replace its backup. Run `highwater cluster upgrade finish`, and then this again"
-                .to_owned()
-        }
         _ => return Ok((id, raft_id)),
     };
     Err(Rejection::new(ErrorCode::EligibleLeadersNotAvailable, reason))
-}
-
-/// Whether a topic's leaders back it up. The controller protects tiered topics itself.
-fn has_backup(shell: &Shell, image: &Image, topic: &str) -> bool {
-    let config = image.topic_config(topic, shell.config.node_id, shell.node.static_config()).tiering;
-    let is_backed_up = shell.node.remote_config().backup_ms.is_some() && image.bucket.owner.is_some();
-    is_backed_up && !is_internal(topic) && !config.is_copy_disabled && !config.is_enabled
 }
 
 /// Whether a partition has lost a disk in the middle of a move. Only its leader knew whether the old or the new replicas vote.
