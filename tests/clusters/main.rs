@@ -2,6 +2,7 @@
 
 mod bad_links;
 mod cluster;
+mod copied_disks;
 mod everything;
 mod frozen_node;
 mod http_in_a_cluster;

@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
+use highwater_protocol::message::UnregisterBrokerRequest;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
@@ -193,6 +194,71 @@ fn an_added_node_with_a_cluster_of_its_own_stops_only_itself() {
     wait::until("the added node stops", WITHIN, || is_stopped(&cluster, 1));
     wait_for_health(&cluster, 0, "is in contact with node 2 of another cluster");
     assert!(topics(&cluster, 0).is_some());
+    cluster.finish(EXPECTED);
+}
+
+/// A mistyped `cluster add` on a test cluster stopped a single node, even one that required logins, and a restart did
+/// not help.
+#[test]
+fn adding_the_node_of_another_cluster_stops_nobody() {
+    let mut cluster = prepare(2);
+    (0..2).for_each(|node| cluster.set_list(node, &[node]));
+    cluster.start_missing();
+
+    run_at(&cluster, 1, &["cluster", "add", &cluster.entry(0)]).expect("adds");
+    wait_for_health(&cluster, 0, "is in contact with node 2 of another cluster");
+    assert!(topics(&cluster, 0).is_some() && topics(&cluster, 1).is_some());
+    cluster.finish(EXPECTED);
+}
+
+/// Whoever reached the port for peers could stop a node whose clients need a password.
+#[test]
+fn a_node_with_logins_stops_for_no_caller_without_a_certificate() {
+    let mut cluster = prepare(2);
+    (0..2).for_each(|node| cluster.set_list(node, &[]));
+    cluster.start_missing();
+    cluster.kill(&[0, 1]);
+
+    (0..2).for_each(|node| cluster.set_list(node, &[0, 1]));
+    let listeners = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT";
+    cluster.set_arguments(0, &["-D", listeners]);
+    cluster.start_missing();
+    wait::until("the node without logins stops", WITHIN, || is_stopped(&cluster, 1));
+    assert!(cluster.process(0).wait_for_log("rejected a connection of another node", WITHIN).is_some());
+    assert!(!is_stopped(&cluster, 0));
+    cluster.finish(&[EXPECTED, &["nobody can log in"]].concat());
+}
+
+/// The cluster had forgotten the node, so its first node took itself for a copy from before that node joined, and
+/// stopped for good.
+#[test]
+#[ignore = "needs ten seconds or more"]
+fn an_unregistered_node_stops_nobody() {
+    let mut cluster = prepare(3);
+    for node in 0..3 {
+        cluster.set_list(node, &(0..=node).collect::<Vec<_>>());
+        if node > 0 {
+            cluster.operate(&["cluster", "add", &cluster.entry(node)]);
+        }
+        cluster.start_only(&[node]);
+    }
+    cluster.wait_until_healthy(WITHIN);
+
+    cluster.kill(&[2]);
+    wait::until("the node is fenced and unregistered", WITHIN, || {
+        let request = UnregisterBrokerRequest { broker_id: 3 };
+        let response = Wire::connect(cluster.kafka(0)).and_then(|mut wire| wire.call(&request, 0));
+        response.is_ok_and(|response| response.error_code == 0)
+    });
+    cluster.operate(&["cluster", "remove", "2", "--wait"]);
+    cluster.leave_out(1);
+
+    cluster.stop(0);
+    cluster.start_only(&[0]);
+    cluster.start_during(2, || {
+        assert!(cluster.process(0).wait_for_log("node 3 is not listed as a peer", WITHIN).is_some());
+    });
+    assert!(!is_stopped(&cluster, 0) && topics(&cluster, 0).is_some());
     cluster.finish(EXPECTED);
 }
 

@@ -247,7 +247,7 @@ async fn open_peer_port(
     budget: &Arc<Budget>,
     tasks: &mut Tasks,
 ) -> Result<(Option<PeerPort>, Option<String>), StartError> {
-    let port = PeerPort::new(config.node_id, config.peer.is_some(), tls, Arc::clone(budget));
+    let port = PeerPort::new(config, tls, Arc::clone(budget));
     let socket = match (&config.peer, &config.future_peer) {
         (Some(address), _) => ports::listen_for_peers(config, address, reserved).await?,
         (None, Some((_, address))) => match ports::listen_as_single_node(kafka, address).await {

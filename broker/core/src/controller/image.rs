@@ -332,6 +332,11 @@ impl LogEnd {
 }
 
 impl Image {
+    /// The counter from which replicas get their numbers. It never falls.
+    pub fn replica_counter(&self) -> u32 {
+        self.next_replica
+    }
+
     /// Returns all topics, sorted by name.
     pub fn topics(&self) -> impl Iterator<Item = &Arc<Topic>> {
         self.topics.iter().map(|(_, topic)| topic)

@@ -51,7 +51,12 @@ impl Connections {
             let mut tasks = JoinSet::new();
             for lane in queue.lanes() {
                 let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
-                tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), served.clone()));
+                tasks.spawn(outgoing::maintain_connection(
+                    link,
+                    Arc::clone(&dialer),
+                    self.port.clone(),
+                    served.clone(),
+                ));
             }
             self.tasks.insert(to.node_id, (to.clone(), tasks));
         }

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use highwater_services::config::PeerAddress;
 use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
+use tokio::sync::Notify;
 
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::resolver::Resolver;
@@ -32,11 +33,14 @@ pub(super) struct Dialer {
     reached_at: Mutex<Option<SocketAddr>>,
     /// The host that the node has last connected from, and when.
     source: Mutex<Option<(IpAddr, Instant)>>,
+    /// Notified when a new process of the node has connected, so that the open connections lead to one that has ended.
+    pub(super) outdated: Notify,
 }
 
 impl Dialer {
     pub(super) fn new(to: PeerAddress, tls: Option<PeerTls>) -> Self {
-        Self { resolver: Resolver::of(&to), to, tls, reached_at: Mutex::default(), source: Mutex::default() }
+        let resolver = Resolver::of(&to);
+        Self { to, tls, resolver, reached_at: Mutex::default(), source: Mutex::default(), outdated: Notify::new() }
     }
 
     /// Notes where an accepted connection of the node has come from. A node that is listed by its address is dialed only there.
@@ -120,8 +124,9 @@ impl Dialer {
 async fn greet(stream: &mut PeerStream, hello: &Hello) -> io::Result<Option<i32>> {
     stream.write_all(MAGIC).await?;
     write_message(stream, hello).await?;
-    let welcome: Welcome = read_message(stream).await?;
-    welcome.accepted(hello)
+    let welcome = read_message::<Welcome>(stream).await?.accepted(hello)?;
+    stream.incarnation = welcome.incarnation;
+    Ok(welcome.node_id)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::io;
 
 use bytes::{BufMut, BytesMut};
 use highwater_core::controller::operations::Mode;
-use highwater_node::{Caller, Lane, Node};
+use highwater_node::{Caller, ClusterReport, DirectoryHistory, Lane, Node};
 use highwater_services::config::PeerAddress;
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -45,6 +45,13 @@ pub(super) struct Hello {
     /// The address that its cluster has for the node that it wants; empty if only its configuration names that node.
     #[prost(string, optional, tag = "9")]
     claimed_address: Option<String>,
+    /// Its process. Release 0.5 sends neither this nor the next two fields.
+    #[prost(fixed64, tag = "10")]
+    pub(super) incarnation: u64,
+    #[prost(message, optional, tag = "11")]
+    pub(super) history: Option<DirectoryHistory>,
+    #[prost(message, optional, tag = "12")]
+    cluster: Option<ClusterReport>,
     #[prost(message, optional, tag = "15")]
     pub(super) tunnel: Option<TunnelRequest>,
 }
@@ -61,7 +68,18 @@ pub(super) struct Welcome {
     /// Its cluster. Release 0.4 does not say.
     #[prost(bytes = "vec", tag = "3")]
     pub(super) cluster_id: Vec<u8>,
+    /// Its process. Release 0.5 does not say.
+    #[prost(fixed64, tag = "4")]
+    pub(super) incarnation: u64,
+    /// The connecting node is rejected because its data directory is an old copy.
+    #[prost(bool, tag = "5")]
+    pub(super) is_old_copy: bool,
 }
+
+/// The error inside that of a connection which was rejected because this node's data directory is an old copy.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct OldCopy(String);
 
 /// The error inside that of a connection which a node of another cluster has rejected.
 #[derive(Debug, thiserror::Error)]
@@ -74,22 +92,27 @@ pub(super) struct OtherCluster {
 impl Welcome {
     /// Returns the answer of this node. A rejection names its cluster too, so that the other node can report a second cluster.
     pub(super) fn of(port: &PeerPort, rejection: String) -> Self {
-        let cluster_id = port.serving_node().map(|served| served.node.identity().cluster_id.as_bytes().to_vec());
-        Self { rejection, node_id: Some(port.own), cluster_id: cluster_id.unwrap_or_default() }
+        let mut welcome = Self { rejection, node_id: Some(port.own), ..Self::default() };
+        if let Some(served) = port.serving_node() {
+            welcome.cluster_id = served.node.identity().cluster_id.as_bytes().to_vec();
+            welcome.incarnation = served.node.incarnation();
+        }
+        welcome
     }
 
-    /// Returns the id of the node that has accepted a handshake, if that node names it.
-    pub(super) fn accepted(self, hello: &Hello) -> io::Result<Option<i32>> {
-        let Self { rejection, node_id, cluster_id } = self;
-        if rejection.is_empty() {
-            return Ok(node_id);
+    /// Fails if this answer is a rejection.
+    pub(super) fn accepted(self, hello: &Hello) -> io::Result<Self> {
+        if self.rejection.is_empty() {
+            return Ok(self);
         }
 
+        let Self { rejection, node_id, cluster_id, is_old_copy, .. } = self;
         let kind = io::ErrorKind::PermissionDenied;
         match Uuid::from_slice(&cluster_id) {
             Ok(cluster_id) if cluster_id != uuid(&hello.cluster_id) && node_id == hello.to => {
                 Err(io::Error::new(kind, OtherCluster { cluster_id, rejection }))
             }
+            _ if is_old_copy => Err(io::Error::new(kind, OldCopy(rejection))),
             _ => Err(io::Error::new(kind, rejection)),
         }
     }
@@ -108,26 +131,32 @@ impl Hello {
             to: Some(to),
             address: node.own_address().unwrap_or_default().to_owned(),
             claimed_address: Some(node.claimed_address(to)),
+            incarnation: node.incarnation(),
+            history: Some(node.directory_history()),
+            cluster: Some(node.cluster_report(to)),
             tunnel: None,
         }
     }
 
     /// Returns the other node, if it wants this one. Its certificate, if it has one, must name its host.
-    pub(super) fn caller(&self, own: i32, stream: &PeerStream) -> Option<Caller> {
+    pub(super) fn caller(&self, port: &PeerPort, stream: &PeerStream) -> Option<Caller> {
+        let own = port.own;
         let address = PeerAddress::parse(self.node_id, &self.address).ok();
-        let is_trusted = stream.sender.contain(self.node_id);
-        let is_node = is_trusted || address.as_ref().is_some_and(|address| stream.has_certificate_of(address));
+        let is_listed = stream.sender.contain(self.node_id);
+        let is_node = is_listed || address.as_ref().is_some_and(|address| stream.has_certificate_of(address));
         if !is_node || self.to != Some(own) || self.node_id == own {
             return None;
         }
 
         // The CA may also sign for hosts that are no nodes. Only the list says which of them this node may join.
-        let trusted_address = if is_trusted { address } else { None };
+        let trusted_address = if is_listed { address } else { None };
         Some(Caller {
             node_id: self.node_id,
             cluster_id: Uuid::from_slice(&self.cluster_id).ok()?,
             address: trusted_address.map(|address| address.address()),
             claimed_address: self.claimed_address.clone(),
+            cluster: self.cluster,
+            is_trusted: port.trusts(stream.sender.known().is_some()),
         })
     }
 

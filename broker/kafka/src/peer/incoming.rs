@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use highwater_node::PeerAccess;
 use highwater_node::peer_frame::{LENGTH_BYTES, PeerFrameError, frame_length};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::memory::{Reservation, reserve_within};
@@ -21,7 +22,7 @@ use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_nod
 use super::limits::SILENCE_GRACE;
 use super::strangers::{Stranger, Strangers};
 use super::tls::{NOT_LISTED, PeerStream, Protocol};
-use super::{PeerPort, ServingNode, rpc};
+use super::{PeerPort, ServingNode, copies, rpc};
 
 /// The least size of a new buffer.
 const READ_BYTES: usize = 256 * 1024;
@@ -165,7 +166,7 @@ async fn receive_frames(
     handshake_step(&stranger, stream.read_exact(&mut [0; MAGIC.len()])).await?;
     let hello: Hello = handshake_step(&stranger, read_message(&mut stream)).await?;
     drop(stranger);
-    if let Some(caller) = hello.caller(port.own, &stream) {
+    if let Some(caller) = hello.caller(port, &stream) {
         port.receive_caller(caller);
     }
     if stream.sender.known().is_some_and(<[i32]>::is_empty) {
@@ -176,10 +177,14 @@ async fn receive_frames(
 
     // Until this node has started, the connection just ends, and the other node retries.
     let Some(served) = port.serving_node() else { return Ok(()) };
-    let refusal = hello.rejection(port, &served, &stream.sender).unwrap_or_default();
-    write_message(&mut stream, &Welcome::of(port, refusal.clone())).await?;
-    if !refusal.is_empty() {
-        tracing::warn!(node_id = hello.node_id, reason = refusal, "rejected a connection of another node");
+    let welcome = match hello.rejection(port, &served, &stream.sender) {
+        Some(rejection) => Welcome::of(port, rejection),
+        None => copies::answer(&hello, port, &served).await?,
+    };
+    write_message(&mut stream, &welcome).await?;
+    if !welcome.rejection.is_empty() {
+        let reason = welcome.rejection;
+        tracing::warn!(node_id = hello.node_id, from = %source, reason, "rejected a connection of another node");
         return stream.shutdown().await;
     }
     if let Some(request) = hello.tunnel {
@@ -188,6 +193,9 @@ async fn receive_frames(
     if let Some(dialer) = port.peers.dialer(hello.node_id) {
         port.budget.note_node_host(hello.node_id, source);
         dialer.note_source(source);
+        if served.node.peer_access(hello.node_id, hello.incarnation) == PeerAccess::OneWay {
+            dialer.outdated.notify_waiters();
+        }
     }
 
     let mut buffer = BytesMut::new();
@@ -200,7 +208,12 @@ async fn receive_frames(
         }
         // The other node may have been removed meanwhile.
         let Some(queue) = served.node.peer_queue(hello.node_id) else { return Ok(()) };
-        let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);
+        let access = served.node.peer_access(hello.node_id, hello.incarnation);
+        if access == PeerAccess::Duplicate {
+            // The process connects again if it still runs, and is then told why.
+            return Ok(());
+        }
+        let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, access, &served, &mut actions);
         let wanted = match hello.reported_lane().and_then(|number| queue.arrivals(number)) {
             Some(arrivals) => arrivals.handle(count, receive),
             None => receive(),
@@ -231,6 +244,7 @@ async fn receive_frames(
 fn receive_whole_frames(
     buffer: &mut BytesMut,
     from: i32,
+    access: PeerAccess,
     served: &ServingNode,
     actions: &mut Actions,
 ) -> io::Result<usize> {
@@ -241,7 +255,11 @@ fn receive_whole_frames(
         }
         let mut frame = buffer.split_to(length).freeze();
         frame.advance(LENGTH_BYTES);
-        let taken = served.node.receive(from, frame, served.clocks.read(), actions);
+        let taken = if access == PeerAccess::Full {
+            served.node.receive(from, frame, served.clocks.read(), actions)
+        } else {
+            served.node.receive_one_way(from, frame, served.clocks.read(), actions)
+        };
         if let Err(PeerFrameError::Misdirected(wanted)) = taken {
             // The other node has an older release, which does not check. It resolves the name again when it reconnects.
             return Err(io::Error::other(wrong_node(served.node.identity().node_id, wanted)));

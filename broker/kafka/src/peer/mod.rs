@@ -4,6 +4,7 @@
 //! writes to them. Requests with an answer use gRPC.
 
 mod connections;
+mod copies;
 mod dialer;
 mod hello;
 mod incoming;
@@ -26,7 +27,7 @@ use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::platform;
-use highwater_services::config::PeerAddress;
+use highwater_services::config::{Config, PeerAddress};
 use parking_lot::{Mutex, RwLock};
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
@@ -93,6 +94,8 @@ pub struct PeerPort {
     /// When the log last named a caller that an empty node cannot join.
     caller_logged_at: Arc<Mutex<Option<Instant>>>,
     tls: Option<PeerTls>,
+    /// Whether clients have to authenticate.
+    requires_logins: bool,
     budget: Arc<Budget>,
     /// Serves tunnels, once the node is ready.
     delegate: Arc<std::sync::OnceLock<crate::server::delegated::Delegate>>,
@@ -104,14 +107,15 @@ pub fn connect_alone(served: ServingNode) -> JoinHandle<()> {
 }
 
 impl PeerPort {
-    pub fn new(own: i32, has_peers: bool, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
+    pub fn new(config: &Config, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
         Self {
             state: Arc::default(),
-            own,
+            own: config.node_id,
             peers: Arc::new(PeerClients::new(tls.clone())),
-            has_had_peers: Arc::new(AtomicBool::new(has_peers)),
+            has_had_peers: Arc::new(AtomicBool::new(config.peer.is_some())),
             caller_logged_at: Arc::default(),
             tls,
+            requires_logins: config.identifies_clients(),
             budget,
             delegate: Arc::default(),
         }
@@ -137,7 +141,13 @@ impl PeerPort {
         self.has_had_peers.load(Ordering::Acquire)
     }
 
-    /// Handles a node that has connected, unless it belongs to this node's cluster.
+    /// Whether a node of another cluster may stop this one. Without logins, anybody can do worse at the port for
+    /// clients.
+    fn trusts(&self, has_certificate: bool) -> bool {
+        has_certificate || !self.requires_logins
+    }
+
+    /// Handles a node that has connected, and may belong to another cluster.
     fn receive_caller(&self, caller: Caller) {
         if let Some(served) = self.serving_node() {
             served.node.receive_caller(&caller, served.clocks.read().now);
@@ -232,6 +242,7 @@ impl PeerPort {
     /// Connects a running node with its peers. A single node that does not listen yet does so at `unbound` once it has one.
     pub fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
         self.peers.set_cluster(served.node.identity().cluster_id);
+        self.peers.set_sender(self.own, served.node.incarnation());
         let mut connections = Connections::new(self.clone(), unbound);
         connections.update(&served);
         *self.state.write() = Some(PortState::Node(served.clone()));

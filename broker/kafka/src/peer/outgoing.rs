@@ -5,15 +5,15 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use highwater_node::Lane;
+use highwater_node::{Caller, Lane};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::links::PeerLink;
 use tokio::sync::watch;
 
-use super::ServingNode;
 use super::dialer::Dialer;
-use super::hello::{Hello, OtherCluster};
+use super::hello::{Hello, OldCopy, OtherCluster};
 use super::tls::PeerStream;
+use super::{PeerPort, ServingNode};
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -26,7 +26,7 @@ const ARRIVAL_CHECK: Duration = Duration::from_millis(1500);
 /// How often to check whether DNS has the new address of a node.
 const DNS_CHECK: Duration = Duration::from_millis(500);
 
-pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, served: ServingNode) {
+pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, port: PeerPort, served: ServingNode) {
     let to = &dialer.to;
     let mut last_reason = String::new();
     let mut emptied = Instant::now();
@@ -41,6 +41,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
         let hello = Hello::of(&served.node, to.node_id, link.lane());
         match dialer.connect(Some(&hello)).await {
             Ok(stream) => {
+                served.node.note_reached(to.node_id, stream.incarnation);
                 if started.elapsed() > MAX_FRAME_AGE {
                     link.disconnect();
                 }
@@ -48,6 +49,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
                 let ended = tokio::select! {
                     ended = write(&link, stream, renewals) => ended,
                     dead = watch_arrivals(to.node_id, link.lane(), &served) => dead,
+                    () = dialer.outdated.notified() => io::Error::other("another process of that node has connected"),
                     never = watch_dns(&dialer, &served), if link.lane() == Lane::Control => match never {},
                 };
                 if link.lane() == Lane::Control {
@@ -75,9 +77,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
                 if error.kind() == ErrorKind::PermissionDenied {
                     pause = REJECTED_RETRY_INTERVAL;
                 }
-                if let Some(other) = error.get_ref().and_then(|cause| cause.downcast_ref::<OtherCluster>()) {
-                    served.node.note_foreign_peer(to.node_id, other.cluster_id, served.clocks.read().now);
-                }
+                note_rejection(&error, &dialer, &port, &served);
                 let reason = error.to_string();
                 // These errors are normal while the other node starts or stops.
                 let is_away = matches!(
@@ -94,6 +94,24 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
             }
         }
         tokio::time::sleep(pause).await;
+    }
+}
+
+/// Tells this node if the other one has rejected it for its cluster or its data directory.
+fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, served: &ServingNode) {
+    let Some(cause) = error.get_ref() else { return };
+    let now = served.clocks.read().now;
+    if cause.is::<OldCopy>() {
+        served.node.note_rejected_as_old_copy(now);
+    } else if let Some(other) = cause.downcast_ref::<OtherCluster>() {
+        let has_certificate = dialer.tls.as_ref().is_some_and(|tls| tls.is_required);
+        let caller = Caller {
+            node_id: dialer.to.node_id,
+            cluster_id: other.cluster_id,
+            is_trusted: port.trusts(has_certificate),
+            ..Caller::default()
+        };
+        served.node.receive_caller(&caller, now);
     }
 }
 

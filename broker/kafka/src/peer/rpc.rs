@@ -11,9 +11,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_node::Formation;
 use highwater_node::calls::{PeerRequest, RequestEnvelope};
 use highwater_node::limits::PEER_FRAME_BYTES;
+use highwater_node::{Formation, PeerAccess};
 use highwater_services::base::actions::Actions;
 use highwater_services::config::PeerAddress;
 use highwater_storage::disk_queue::DiskWork;
@@ -38,6 +38,8 @@ const METHOD: &str = "/highwater.Peer/Call";
 /// The headers in which a request names the node and the cluster that it is meant for.
 const WANTED_NODE: &str = "highwater-node";
 const WANTED_CLUSTER: &str = "highwater-cluster";
+/// The header in which a running node names itself and its process, as `ID/INCARNATION`.
+const SENDER: &str = "highwater-sender";
 /// Time limit for an answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -49,6 +51,8 @@ pub(super) struct PeerClients {
     tls: Option<PeerTls>,
     /// This node's cluster, once it runs or has found one to join.
     cluster_id: OnceLock<Uuid>,
+    /// The value of the header [`SENDER`], once this node runs.
+    sender: OnceLock<String>,
     channels: RwLock<BTreeMap<i32, (Arc<Dialer>, Channel)>>,
 }
 
@@ -60,6 +64,11 @@ impl PeerClients {
     /// Addresses all further requests to nodes of this cluster only.
     pub(super) fn set_cluster(&self, cluster_id: Uuid) {
         self.cluster_id.get_or_init(|| cluster_id);
+    }
+
+    /// Names this node and its process in all further requests.
+    pub(super) fn set_sender(&self, node_id: i32, incarnation: u64) {
+        self.sender.get_or_init(|| format!("{node_id}/{incarnation}"));
     }
 
     /// Keeps a client for each of these nodes, and no other.
@@ -94,6 +103,9 @@ impl PeerClients {
         request.metadata_mut().insert(WANTED_NODE, node_id.into());
         if let Some(cluster_id) = self.cluster_id.get().and_then(|id| id.to_string().parse().ok()) {
             request.metadata_mut().insert(WANTED_CLUSTER, cluster_id);
+        }
+        if let Some(sender) = self.sender.get().and_then(|sender| sender.parse().ok()) {
+            request.metadata_mut().insert(SENDER, sender);
         }
         let answer = tokio::time::timeout(CALL_TIMEOUT, send(channel, request)).await;
         answer.unwrap_or_else(|_| Err(format!("no answer within {CALL_TIMEOUT:?}")))
@@ -249,6 +261,24 @@ impl PeerService {
     }
 }
 
+/// Returns the node id and the incarnation of a request's sender. A node that asks to join names neither, nor does
+/// release 0.5.
+fn sending_process(request: &Request<Bytes>) -> Option<(i32, u64)> {
+    let (node_id, incarnation) = request.metadata().get(SENDER)?.to_str().ok()?.split_once('/')?;
+    Some((node_id.parse().ok()?, incarnation.parse().ok()?))
+}
+
+/// Whether a process with this access gets an answer to a request.
+fn is_allowed(request: &Bytes, access: PeerAccess) -> bool {
+    match access {
+        PeerAccess::Full => true,
+        // No node connects to a removed one, which learns of its removal from the list of nodes.
+        PeerAccess::OneWay => RequestEnvelope::decode(request.clone())
+            .is_ok_and(|envelope| matches!(envelope.request, Some(PeerRequest::Introduction(_)))),
+        PeerAccess::Duplicate => false,
+    }
+}
+
 impl tonic::server::NamedService for PeerService {
     const NAME: &'static str = "highwater.Peer";
 }
@@ -290,6 +320,7 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
 
     fn call(&mut self, request: Request<Bytes>) -> Self::Future {
         let sender = request.extensions().get::<ConnectionHandle>().cloned().unwrap_or_default().sender;
+        let process = sending_process(&request);
         let request = request.into_inner();
         let served = match self.0.state.read().as_ref() {
             Some(PortState::Node(served)) => served.clone(),
@@ -299,6 +330,12 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
             }
             None => return Box::pin(async { Err(Status::unavailable("the node is starting")) }),
         };
+        if let Some((node_id, incarnation)) = process
+            && !is_allowed(&request, served.node.peer_access(node_id, incarnation))
+        {
+            let reason = format!("node {} has no connection to this process of node {node_id}", self.0.own);
+            return Box::pin(async { Err(Status::failed_precondition(reason)) });
+        }
         Box::pin(async move {
             // Some requests read from the disk.
             let answering = tokio::task::spawn_blocking(move || {

@@ -80,6 +80,8 @@ impl SenderIds {
 pub(super) struct PeerStream {
     transport: PeerTransport,
     pub(super) sender: SenderIds,
+    /// The process that has accepted this node's handshake; 0 until then, and for release 0.5.
+    pub(super) incarnation: u64,
     state: Arc<ConnectionState>,
 }
 
@@ -129,7 +131,7 @@ enum PeerTransport {
 
 impl PeerStream {
     fn new(transport: PeerTransport, sender: SenderIds) -> Self {
-        Self { transport, sender, state: Arc::default() }
+        Self { transport, sender, incarnation: 0, state: Arc::default() }
     }
 
     pub(super) fn plain(stream: TcpStream) -> Self {

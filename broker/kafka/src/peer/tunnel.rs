@@ -61,6 +61,8 @@ impl PeerPort {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
         let mut hello = Hello::of(&served.node, node_id, Lane::Control);
+        // The caller's names need the space, and only a process that the other node has reached gets a tunnel.
+        hello.history = None;
         let TokenGroups { names, is_incomplete } = &caller.token_groups;
         let has_groups = !names.is_empty();
         hello.tunnel = Some(TunnelRequest {

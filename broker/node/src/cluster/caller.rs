@@ -2,8 +2,8 @@
 
 use uuid::Uuid;
 
-/// A node that has connected to this one, and has asked for it by its id.
-#[derive(Clone, Debug)]
+/// A node that has connected to this one and asked for it by its id, or that has answered at the address of a peer.
+#[derive(Clone, Debug, Default)]
 pub struct Caller {
     /// Its node id.
     pub node_id: i32,
@@ -11,8 +11,27 @@ pub struct Caller {
     pub cluster_id: Uuid,
     /// Its HOST:PORT, if an empty node may join the cluster there.
     pub address: Option<String>,
-    /// The address that its cluster has for this node's id; empty if it has none. Release 0.4 does not say.
+    /// The address that its cluster has for this node's id; empty if it has none. `None` if the node does not say.
     pub claimed_address: Option<String>,
+    /// The state of its cluster. Release 0.5 does not say.
+    pub cluster: Option<ClusterReport>,
+    /// It has a node certificate, or this node requires no logins.
+    pub is_trusted: bool,
+}
+
+/// What a connecting node knows about its own cluster.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub struct ClusterReport {
+    /// The called node's id is that of a registered broker. `cluster add` alone does not register one.
+    #[prost(bool, tag = "1")]
+    pub has_called_node: bool,
+    /// The caller is registered and hears a controller, so its metadata is current. That is never true of a former
+    /// member.
+    #[prost(bool, tag = "2")]
+    pub has_controller: bool,
+    /// The counter of replica numbers in its metadata. It never falls, and each node that joins raises it.
+    #[prost(uint32, tag = "3")]
+    pub replica_counter: u32,
 }
 
 impl Caller {

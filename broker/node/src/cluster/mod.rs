@@ -15,4 +15,5 @@ pub(crate) mod peer_clocks;
 pub(crate) mod progress;
 pub(crate) mod progress_file;
 pub(crate) mod reports;
+pub(crate) mod second_cluster;
 pub(crate) mod state_memory;

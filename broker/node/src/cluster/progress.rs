@@ -4,14 +4,14 @@
 //! not been where another one saw it has forgotten votes and acknowledgements. So a starting node takes no part in Raft until it has
 //! heard from every peer, or has waited long enough for the rest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::cluster::progress_file::{Claim, ProgressFile};
+use crate::cluster::progress_file::{Claim, DirectoryHistory, ProgressFile};
 use crate::limits::{COMPARE_DOWN_MS, COMPARE_WAIT_MS};
 use crate::peer::directories::{DirectoryReport, Mark, Refusal};
 
@@ -112,6 +112,26 @@ impl Progress {
     /// Notes that nobody listens on the address of a peer.
     pub(crate) fn peer_is_down(&self, node_id: i32, now: Monotonic) {
         self.state.lock().refused_at.insert(node_id, now);
+    }
+
+    /// Begins the wait for the peers again, because one of them has news that no heartbeat can bring yet.
+    pub(crate) fn wait_again(&self, now: Monotonic) {
+        self.state.lock().last_news = now;
+    }
+
+    /// Returns the history of this directory. `sequence` is that of the journal's newest durable record.
+    pub(crate) fn history(&self, sequence: u64) -> DirectoryHistory {
+        DirectoryHistory { runs: self.state.lock().file.runs.clone(), now: Mark { sequence, ..self.start } }
+    }
+
+    /// The newest mark of a peer's directory.
+    pub(crate) fn mark_of(&self, node_id: i32) -> Option<Mark> {
+        self.state.lock().file.peers.get(&node_id).copied()
+    }
+
+    /// The nodes whose directories this one has ever seen. Those that have left the cluster stay among them.
+    pub(crate) fn seen_peers(&self) -> BTreeSet<i32> {
+        self.state.lock().file.peers.keys().copied().collect()
     }
 
     /// Notes that the partitions of this node are about to run. Returns `false` if they must not.

@@ -48,6 +48,29 @@ pub(crate) struct Claim {
     pub(crate) cluster_id: String,
     #[prost(string, tag = "2")]
     pub(crate) address: String,
+    /// False if release 0.5 has saved the claim. That release also stopped for strangers and former members.
+    #[prost(bool, tag = "3")]
+    pub(crate) is_confirmed: bool,
+}
+
+/// The history of a data directory, which its node shows when it connects to a peer.
+#[derive(Clone, PartialEq, Message)]
+pub struct DirectoryHistory {
+    /// The newest processes that used the directory, the oldest first.
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) runs: Vec<Run>,
+    /// How far the directory has come.
+    #[prost(message, required, tag = "2")]
+    pub(crate) now: Mark,
+}
+
+impl DirectoryHistory {
+    /// Whether a mark is of this directory, and the directory has never been there.
+    pub(crate) fn lacks(&self, seen: Mark) -> bool {
+        // The running process may have come further since it sent its history.
+        let is_of_another_process = seen.incarnation != self.now.incarnation;
+        seen.directory == self.now.directory && is_of_another_process && !has_reached(&self.runs, seen, self.now)
+    }
 }
 
 /// A process that used the directory. It wrote the journal's records from `first_sequence` up to those of the next run.
@@ -113,9 +136,13 @@ impl ProgressFile {
 
     /// Whether a directory that is at `now` has been at the mark `seen`. A mark from before all runs that it remembers counts as yes.
     pub(crate) fn has_reached(&self, seen: Mark, now: Mark) -> bool {
-        let writer = self.runs.iter().rfind(|run| run.first_sequence <= seen.sequence);
-        seen.sequence <= now.sequence && writer.is_none_or(|run| run.incarnation == seen.incarnation)
+        has_reached(&self.runs, seen, now)
     }
+}
+
+fn has_reached(runs: &[Run], seen: Mark, now: Mark) -> bool {
+    let writer = runs.iter().rfind(|run| run.first_sequence <= seen.sequence);
+    seen.sequence <= now.sequence && writer.is_none_or(|run| run.incarnation == seen.incarnation)
 }
 
 #[cfg(test)]

@@ -34,6 +34,7 @@ mod new_partitions;
 mod other_clusters;
 pub(crate) mod peer_input;
 pub(crate) mod peer_list;
+pub(crate) mod peer_processes;
 pub(crate) mod periodic;
 pub(crate) mod producer_ids;
 mod producer_limit;
@@ -99,6 +100,7 @@ use crate::node::memory_check::NextMemoryWarnings;
 use crate::node::new_partitions::NewPartitions;
 use crate::node::other_clusters::OtherClusters;
 use crate::node::peer_list::PeerList;
+use crate::node::peer_processes::PeerProcesses;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
 use crate::node::promotions::Promotions;
@@ -148,6 +150,7 @@ pub struct Node {
     stuck_disks: StuckDisks,
     deaf_nodes: DeafNodes,
     other_clusters: OtherClusters,
+    peer_processes: PeerProcesses,
     disk_accounts: DiskAccounts,
     disk_shares: DiskShares,
     /// See [`Node::has_handed_over`].
@@ -234,6 +237,7 @@ impl Node {
             stuck_disks: StuckDisks::default(),
             deaf_nodes: DeafNodes::default(),
             other_clusters: OtherClusters::default(),
+            peer_processes: PeerProcesses::default(),
             disk_accounts: DiskAccounts::default(),
             disk_shares: DiskShares::default(),
             has_handed_over: AtomicBool::new(false),

@@ -1,61 +1,70 @@
-//! Notices nodes of other clusters, and whether this node is a second cluster beside theirs.
+//! Remembers contacts with nodes of other clusters, and stops serving if they show that this node is a second cluster.
 //!
-//! A cluster of one node serves no clients if another cluster has its id and address, or if its own list names a node of another
-//! cluster. A copy from before its cluster grew counts as another cluster. A larger cluster only warns, because a
-//! forgotten node must not stop it.
+//! [`SingleNode::reaction_to`] has the rule. This file collects its facts, keeps its result, and words the advice.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use highwater_core::controller::image::Image;
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::cluster::caller::Caller;
+use crate::cluster::caller::{Caller, ClusterReport};
 use crate::cluster::progress_file::Claim;
+use crate::cluster::second_cluster::{Reaction, SingleNode};
 use crate::limits::{CALLERS_KEPT, FOREIGN_NODE_MS};
 use crate::node::Node;
 
-/// The nodes of other clusters that this one was in contact with lately.
+/// The other clusters that this node was in contact with lately.
 #[derive(Default)]
 pub(crate) struct OtherClusters {
-    nodes: Mutex<BTreeMap<i32, ForeignNode>>,
-    /// Whether they stop this node, so that a request need not take the lock.
+    /// The last contact with each of their nodes.
+    nodes: Mutex<BTreeMap<i32, Contact>>,
+    /// The last contact for which this node pauses.
+    pause: Mutex<Option<Contact>>,
+    /// Whether this node is paused or stopped, so that a request need not take a lock.
     is_second: AtomicBool,
 }
 
-struct ForeignNode {
+#[derive(Clone, Copy)]
+struct Contact {
     cluster_id: Uuid,
-    seen_at: Monotonic,
-    /// It has called, and its release does not say whether its cluster has this node.
-    may_claim: bool,
+    at: Monotonic,
+}
+
+impl Contact {
+    fn is_recent(&self, now: Monotonic) -> bool {
+        now < self.at.after_ms(FOREIGN_NODE_MS)
+    }
 }
 
 impl Node {
-    /// Handles a node that has connected, and may belong to another cluster.
+    /// Handles a node that has connected or answered, and may belong to another cluster.
     pub fn receive_caller(&self, caller: &Caller, now: Monotonic) {
+        let contact = Contact { cluster_id: caller.cluster_id, at: now };
         if caller.cluster_id != self.identity.cluster_id {
-            self.note_claim(caller);
-            let may_claim = caller.claimed_address.is_none();
-            self.add_foreign_node(
-                caller.node_id,
-                ForeignNode { cluster_id: caller.cluster_id, seen_at: now, may_claim },
-            );
-        } else if self.is_from_before(caller.node_id) {
-            self.note_claim(caller);
-            self.check_other_clusters(now);
+            let mut nodes = self.other_clusters.nodes.lock();
+            if nodes.len() < CALLERS_KEPT || nodes.contains_key(&caller.node_id) {
+                nodes.insert(caller.node_id, contact);
+            }
         }
+
+        let Some(single) = self.as_single_node() else { return };
+        match single.reaction_to(caller) {
+            Reaction::Serve => return,
+            Reaction::Pause => *self.other_clusters.pause.lock() = Some(contact),
+            Reaction::Stop => {
+                let cluster_id = caller.cluster_id.to_string();
+                let claim = Claim { cluster_id, address: single.address, is_confirmed: true };
+                self.context.progress.set_claim(Some(claim));
+            }
+        }
+        self.check_other_clusters(now);
     }
 
-    /// Handles a node of another cluster that has answered at the address of a peer.
-    pub fn note_foreign_peer(&self, node_id: i32, cluster_id: Uuid, now: Monotonic) {
-        self.add_foreign_node(node_id, ForeignNode { cluster_id, seen_at: now, may_claim: false });
-    }
-
-    /// The clusters of those nodes, by node id.
+    /// The nodes of other clusters that this one was in contact with lately, with their clusters.
     pub fn foreign_nodes(&self) -> BTreeMap<i32, Uuid> {
-        self.other_clusters.nodes.lock().iter().map(|(node_id, node)| (*node_id, node.cluster_id)).collect()
+        self.other_clusters.nodes.lock().iter().map(|(node_id, contact)| (*node_id, contact.cluster_id)).collect()
     }
 
     /// Whether this node must serve no clients and admit no nodes, because it is a second cluster.
@@ -63,34 +72,28 @@ impl Node {
         self.other_clusters.is_second.load(Ordering::Acquire)
     }
 
-    /// Returns why that is so and what to do, as a clause that begins with "because".
+    /// Returns why this node is a second cluster and what to do, as a clause that begins with "because".
     pub fn why_second_cluster(&self) -> Option<String> {
-        let image = self.image();
-        let own = self.identity.node_id;
-        let dir = self.data_dir().display();
-        if let Some(Claim { cluster_id, address }) = self.context.progress.claim()
-            && image.brokers.len() <= 1
-        {
-            if cluster_id == self.identity.cluster_id.to_string() {
-                return Some(format!(
-                    "because {dir} is a copy from before other nodes joined the cluster. Start this node with its newer directory. If that is lost, stop this node, move the files in {dir} aside, and start it with another node in --nodes. If the other nodes are no longer in use, stop them, and start this one once without --nodes"
-                ));
-            }
-            return Some(format!(
-                "because it has formed a cluster of its own, although cluster {cluster_id} has node {own} at {address}. To join that cluster, stop this node, move the files in {dir} aside, and start it with a node of that cluster in --nodes. Keep those files: they have the records that clients wrote here. If that cluster is no longer in use, stop its nodes, and start this one once without --nodes"
-            ));
-        }
-        if !self.is_whole_cluster(&image) {
+        if self.image().brokers.len() > 1 {
             return None;
         }
+        let pause = *self.other_clusters.pause.lock();
+        let (other, then) = match self.context.progress.claim() {
+            Some(claim) => (claim.cluster_id, ", and start this node once without --nodes"),
+            None => (pause?.cluster_id.to_string(), ""),
+        };
 
-        // A node that this cluster has added stops by itself, so that a wrong directory there causes no outage here.
-        let nodes = self.other_clusters.nodes.lock();
-        let mut not_added = nodes.iter().filter(|(node_id, _)| !image.operations.nodes.contains_key(node_id));
-        let (node_id, node) = not_added.find(|(id, node)| node.may_claim || self.options.nodes.contains_key(id))?;
+        let dir = self.data_dir().display();
+        let cause = if other == self.identity.cluster_id.to_string() {
+            format!("{dir} is a copy from before other nodes joined the cluster")
+        } else {
+            format!("it has formed a cluster of its own, although cluster {other} has this node or one in its --nodes")
+        };
         Some(format!(
-            "because it has formed a cluster of its own, and its peer, node {node_id}, belongs to cluster {}. Choose the cluster to keep. Stop the nodes of the others, move the files in their data directories aside, and start them with a node of the chosen cluster in --nodes. Keep those files: they have the records that clients wrote there",
-            node.cluster_id
+            "because {cause}. First find out which side has your current records, and delete no files. To keep the \
+             records in {dir}, stop the nodes of the other side{then}. To join the other side, start this node with \
+             the directory that it had there, or with a new one and a node of that side in --nodes. Keep {dir} then: \
+             it has the records that clients wrote here"
         ))
     }
 
@@ -110,12 +113,31 @@ impl Node {
         }
     }
 
+    /// Returns what this node says about its cluster when it connects to another node.
+    pub fn cluster_report(&self, to: i32) -> ClusterReport {
+        // Readiness comes first, so that the image is not from before this start.
+        let has_controller = self.is_ready() && self.controller_node().is_some();
+        let image = self.image();
+        ClusterReport {
+            has_called_node: image.brokers.contains_key(&to),
+            has_controller,
+            replica_counter: image.replica_counter(),
+        }
+    }
+
     /// Forgets what no longer applies, and decides whether this node is a second cluster.
     pub(super) fn check_other_clusters(&self, now: Monotonic) {
-        self.other_clusters.nodes.lock().retain(|_, node| now < node.seen_at.after_ms(FOREIGN_NODE_MS));
-        let progress = &self.context.progress;
-        if progress.claim().is_some_and(|claim| self.own_address() != Some(&claim.address)) {
-            progress.set_claim(None);
+        self.other_clusters.nodes.lock().retain(|_, contact| contact.is_recent(now));
+        self.other_clusters.pause.lock().take_if(|contact| !contact.is_recent(now));
+        if let Some(claim) = self.context.progress.claim() {
+            if self.own_address() != Some(&claim.address) {
+                self.context.progress.set_claim(None);
+            } else if !claim.is_confirmed {
+                // A cluster that really has this node calls again before the pause ends.
+                let cluster_id = claim.cluster_id.parse().unwrap_or_default();
+                *self.other_clusters.pause.lock() = Some(Contact { cluster_id, at: now });
+                self.context.progress.set_claim(None);
+            }
         }
 
         let reason = self.why_second_cluster();
@@ -129,40 +151,31 @@ impl Node {
         }
     }
 
-    fn note_claim(&self, caller: &Caller) {
-        if let Some(address) = self.own_address()
-            && caller.claims(address)
-            && self.is_whole_cluster(&self.image())
-        {
-            let claim = Claim { cluster_id: caller.cluster_id.to_string(), address: address.to_owned() };
-            self.context.progress.set_claim(Some(claim));
+    /// Returns the facts for the rule, if no other node has ever joined this cluster, or all have left.
+    fn as_single_node(&self) -> Option<SingleNode> {
+        // Until then, the image may lack the newest entries, or be that of a predecessor.
+        if !self.is_ready() {
+            return None;
         }
-    }
-
-    /// Whether this directory has founded its cluster alone, and has never heard of this node of the same cluster. The survivor of
-    /// `recover-cluster` may have forgotten its peers too, but has a new Raft id.
-    fn is_from_before(&self, node_id: i32) -> bool {
         let image = self.image();
-        let is_known = image.operations.nodes.contains_key(&node_id) || self.node_addresses().contains_key(&node_id);
-        let Some(group) = &image.controllers else { return false };
-        !is_known && group.raft_id_on(self.identity.node_id).is_some_and(|own| group.founders == [own])
-    }
-
-    fn add_foreign_node(&self, node_id: i32, node: ForeignNode) {
-        let now = node.seen_at;
-        let mut nodes = self.other_clusters.nodes.lock();
-        if nodes.len() < CALLERS_KEPT || nodes.contains_key(&node_id) {
-            nodes.insert(node_id, node);
+        let group = image.controllers.as_ref()?;
+        if group.replicas.len() + group.leaving.len() > 1 || image.brokers.len() > 1 {
+            return None;
         }
-        drop(nodes);
-        self.check_other_clusters(now);
-    }
 
-    /// Whether no other node has ever joined, or all have left. A node that is replaying the controller's log may see such an image of
-    /// its predecessor, so the directory has to match.
-    fn is_whole_cluster(&self, image: &Image) -> bool {
-        let has_one_replica =
-            image.controllers.as_ref().is_some_and(|group| group.replicas.len() + group.leaving.len() == 1);
-        has_one_replica && image.brokers.values().all(|broker| broker.directory_id == self.identity.directory_id)
+        let own = self.identity.node_id;
+        let mut single = SingleNode {
+            cluster_id: self.identity.cluster_id,
+            address: self.own_address()?.to_owned(),
+            listed: self.options.nodes.keys().copied().collect(),
+            known: self.context.progress.seen_peers(),
+            is_sole_founder: group.raft_id_on(own).is_some_and(|raft_id| group.founders == [raft_id]),
+            replica_counter: image.replica_counter(),
+            has_topics: image.topics_with_prefix("").next().is_some(),
+        };
+        single.known.extend(image.operations.nodes.keys());
+        single.known.remove(&own);
+        single.listed.remove(&own);
+        Some(single)
     }
 }

@@ -36,6 +36,7 @@ fn caller(claimed_address: Option<&str>) -> Caller {
         cluster_id: Uuid::from_u128(9),
         address: claimed_address.map(|_| "host3:9093".to_owned()),
         claimed_address: claimed_address.map(str::to_owned),
+        ..Caller::default()
     }
 }
 

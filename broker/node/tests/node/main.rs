@@ -11,5 +11,6 @@ mod full_disk;
 mod held;
 mod retention;
 mod same_seed;
+mod second_cluster;
 mod serving;
 mod start_points;

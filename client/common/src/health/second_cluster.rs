@@ -10,7 +10,9 @@ use tokio::time::timeout;
 use super::progress::FENCED_WITHIN;
 use super::{Cause, Problem};
 
-const ADVICE: &str = "Keep the cluster that has your data. Stop each node of the other one, move the files in its data directory aside, and start it with a node of the kept cluster in --nodes. Do not delete those files: they contain the records that clients wrote to that cluster";
+const ADVICE: &str = "First find out which cluster has your current records, and delete no files. Then stop the nodes \
+    of the other cluster, and start each with a new data directory and a node of the kept cluster in --nodes. Keep \
+    their old directories: they contain the records that clients wrote to that cluster";
 
 /// Asks which cluster answers at the bootstrap addresses and at those of fenced nodes. A node without an address for peers cannot
 /// notice by itself that it is a second cluster.

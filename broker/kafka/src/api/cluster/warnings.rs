@@ -102,9 +102,11 @@ fn other_cluster(shell: &Shell) -> Option<String> {
     let mut foreign_nodes = shell.node.foreign_nodes().into_iter();
     let (node_id, cluster_id) = foreign_nodes.find(|(node_id, _)| !shell.node.is_alive(*node_id))?;
     Some(format!(
-        "is in contact with node {node_id} of another cluster, {cluster_id}: first find out which cluster has your data, and delete no \
-         files. If this one was formed on new disks, stop its nodes, and run `highwater recover-cluster` on node {node_id}. Otherwise \
-         stop node {node_id}, move the files in its data directory aside, and start it with a node of this cluster in --nodes"
+        "is in contact with node {node_id} of another cluster, {cluster_id}: first find out which cluster has your \
+         data, and delete no files. If the two are unrelated, correct the address in --nodes, or undo the `highwater \
+         cluster add` with `highwater cluster remove`. If this one was formed by accident on new disks, stop its \
+         nodes, and recover the other one. If node {node_id} should join this one, keep its data directory, and start \
+         it with a new one and a node of this cluster in --nodes"
     ))
 }
 

@@ -263,6 +263,9 @@ fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroke
         if broker.is_fenced && !context.shell.node.is_reachable(broker.node_id) {
             continue;
         }
+        if !context.shell.node.has_current_addresses(broker) {
+            continue;
+        }
         let Some(listener) = context.listener(broker) else { continue };
         brokers.push(MetadataResponseBroker {
             node_id: broker.node_id,

@@ -1,0 +1,84 @@
+//! Answers the handshake of a process that has the ids of a peer, but may run on a copy of its data directory.
+//!
+//! A restarted peer looks like a second process until this node reaches it, or until the old process falls silent. So
+//! the answer waits a moment before it becomes a rejection.
+
+use std::io;
+use std::time::Duration;
+
+use highwater_node::{Node, PeerAccess};
+use tokio::time::Instant;
+
+use super::hello::{Hello, Welcome};
+use super::{PeerPort, ServingNode};
+
+/// How long a handshake waits for this node to reach its sender. Nodes give up on a connection after 2 s.
+const REACH_WAIT: Duration = Duration::from_secs(1);
+/// How often it checks that.
+const REACH_CHECK: Duration = Duration::from_millis(10);
+/// A heartbeat that arrives this long after the handshake was not sent before a restart.
+const LATE_HEARTBEAT_MS: u64 = 500;
+
+/// What the operator of either node can do about a copy.
+const ADVICE: &str =
+    "if it runs on copied disks, list all nodes of the copy with their new addresses in --nodes on each of them";
+
+/// Why a process is not accepted.
+#[derive(Clone, Copy)]
+enum Objection {
+    Duplicate,
+    OldCopy,
+    UnreachedTunnel,
+}
+
+/// Returns the answer. Fails if the connection should just end, so that the other node tries again at once.
+pub(super) async fn answer(hello: &Hello, port: &PeerPort, served: &ServingNode) -> io::Result<Welcome> {
+    let arrived_at = served.clocks.read().now;
+    let deadline = Instant::now() + REACH_WAIT;
+    let objection = loop {
+        match objection(hello, &served.node) {
+            None => return Ok(Welcome::of(port, String::new())),
+            Some(objection) if Instant::now() >= deadline => break objection,
+            Some(_) => tokio::time::sleep(REACH_CHECK).await,
+        }
+    };
+
+    let (own, other) = (port.own, hello.node_id);
+    match objection {
+        Objection::Duplicate if served.node.last_heard(other) < arrived_at.after_ms(LATE_HEARTBEAT_MS) => {
+            Err(io::Error::other("the previous process of that node may have ended"))
+        }
+        Objection::Duplicate => {
+            let rejection = format!(
+                "another process of node {other} is connected to node {own}, so the connecting one is a copy: stop \
+                 it, or, {ADVICE}"
+            );
+            Ok(Welcome::of(port, rejection))
+        }
+        Objection::OldCopy => {
+            let rejection = format!(
+                "node {own} has seen a newer state of the data directory of node {other}, so the connecting process \
+                 runs on an old copy: start node {other} with its newer directory, or, {ADVICE}"
+            );
+            Ok(Welcome { is_old_copy: true, ..Welcome::of(port, rejection) })
+        }
+        Objection::UnreachedTunnel => {
+            let rejection = format!("node {own} cannot connect to node {other}: check the address of node {other}");
+            Ok(Welcome::of(port, rejection))
+        }
+    }
+}
+
+fn objection(hello: &Hello, node: &Node) -> Option<Objection> {
+    match node.peer_access(hello.node_id, hello.incarnation) {
+        // If this is an old copy, heartbeats now flow both ways, and one of the two nodes exits (safety rule 21).
+        PeerAccess::Full => None,
+        PeerAccess::Duplicate => Some(Objection::Duplicate),
+        PeerAccess::OneWay if hello.tunnel.is_some() => Some(Objection::UnreachedTunnel),
+        // This node would try the address that an accepted connection comes from, and so reach the copy.
+        PeerAccess::OneWay => match &hello.history {
+            Some(history) if node.is_old_copy(hello.node_id, history) => Some(Objection::OldCopy),
+            _ => None,
+        },
+    }
+}
