@@ -7,7 +7,7 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::panic::PanicHookInfo;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -23,6 +23,8 @@ use highwater::events::log_fields::EscapedFields;
 use highwater::events::output::{LogWriter, STDERR, STDOUT};
 use highwater::events::{self, NodeRuntime, log_levels};
 use highwater::{Running, StartError, start_with_peer_port};
+use highwater_text::encoding;
+use highwater_text::terminal::escaped;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tracing_subscriber::Layer;
@@ -171,6 +173,9 @@ enum CommandError {
 fn main() -> ExitCode {
     highwater_cli::complete_if_asked(Arguments::command);
     let arguments = Arguments::try_parse().unwrap_or_else(|error| explained(error).exit());
+    if !matches!(arguments.verb, Verb::Serve(_) | Verb::Dev { .. }) {
+        encoding::report_to(|file, name| eprint!("{}", encoding_warning(file, name)));
+    }
     let done = match arguments.verb {
         Verb::Serve(arguments) => serve(&arguments, None),
         Verb::Dev { count, node } => serve(&node, Some(count)),
@@ -236,7 +241,10 @@ fn serve(arguments: &ServeArguments, trial: Option<u16>) -> Result<(), CommandEr
             log_to_stderr("info", true);
             tracing::error!(%error, "exiting because of an error");
         }
-        Err(error) => STDERR.print(format!("highwater: {error}\n")),
+        Err(error) => {
+            encoding::report_to(|file, name| STDERR.print(encoding_warning(file, name)));
+            STDERR.print(format!("highwater: {error}\n"));
+        }
     }
 
     STDOUT.drain();
@@ -400,7 +408,19 @@ fn log_to_stderr(level: &str, is_json: bool) {
         tracing_subscriber::registry().with(lines.with_filter(filter)).with(events::layer()).try_init().is_ok();
     if is_first {
         std::panic::set_hook(Box::new(move |panic| log_panic(panic, is_json)));
+        encoding::report_to(|file, encoding| {
+            tracing::warn!(
+                file = %file.display(), %encoding,
+                "guessed the encoding of a file that is not UTF-8; if the guess is wrong, save the file as UTF-8"
+            );
+        });
     }
+}
+
+/// Returns the line that tells the user of a command which legacy encoding a file was read in.
+fn encoding_warning(file: &Path, encoding: &str) -> String {
+    let file = escaped(&file.display().to_string());
+    format!("highwater: {file} is not UTF-8, and was read as {encoding}: if that is wrong, save it as UTF-8\n")
 }
 
 /// Replaces the default hook, which would wait for the reader of standard error without a limit.

@@ -79,7 +79,6 @@ fn csv_that_could_be_misread_is_refused() {
         (b"a,b\n1,2\na,b\n", "repeats the header"),
         (b"BZh11AY&SY", "bzip2"),
         (b"a,b;c\n1,2;3\n", "--separator"),
-        (b"a,b\n1,\xfc\n2,\xc3\xbc\n", "not UTF-8"),
     ] {
         assert_eq!(produce(&broker, "--input csv", file, ERROR, cause), "");
     }

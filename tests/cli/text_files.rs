@@ -1,6 +1,7 @@
 //! Files and arguments that were written for Kafka, or saved on Windows, from the broker's start to a login.
 
 use std::path::Path;
+use std::time::Duration;
 
 use highwater_tests::command::{ERROR, OK, USAGE, finish, spawn_with};
 use highwater_tests::node::TestNode;
@@ -33,6 +34,8 @@ fn a_password_comes_through_a_provider_in_any_encoding() {
     let variable = format!("HIGHWATER_CONFIG={}", save(dir.path(), "server.properties", latin_1(&server)));
     let settings = [("listeners", "SASL_PLAINTEXT://127.0.0.1:0"), ("sasl.enabled.mechanisms", "PLAIN")];
     let node = TestNode::builder().wrapper(&["env", &variable]).configured_listeners().start(&settings);
+    let warning = node.process.wait_for_log("guessed the encoding", Duration::from_secs(60)).expect("a warning");
+    assert!(warning.contains("server.properties") && warning.contains("windows-1252"), "{warning}");
     let address = node.process.kafka().to_string();
     let list = |more: &[&str]| finish(spawn_with(&[&["topic", "list"], more].concat(), &[]), b"");
 
@@ -43,11 +46,18 @@ fn a_password_comes_through_a_provider_in_any_encoding() {
     let done = list(&["--command-config", &save(dir.path(), "client.properties", utf_16(&client))]);
     assert_eq!(done.code, OK, "{}", done.stderr);
 
-    for (password, is_right) in [(utf_16("grün\n"), true), (latin_1("grün\r\n"), true), (placeholder.into(), false)] {
+    let done =
+        list(&["--command-config", &save(dir.path(), "client.properties", latin_1(&format!("# Größe\n{client}")))]);
+    assert!(done.code == OK && done.stderr.contains("was read as windows-1252"), "{}", done.stderr);
+
+    let log_in = |password: Vec<u8>| {
         let file = save(dir.path(), "password", password);
-        let done = list(&["-b", &address, "--user", "bob", "--password-file", &file, "-X", "sasl.mechanism=PLAIN"]);
-        assert_eq!(done.code == OK, is_right, "{}", done.stderr);
-    }
+        list(&["-b", &address, "--user", "bob", "--password-file", &file, "-X", "sasl.mechanism=PLAIN"])
+    };
+    assert_eq!(log_in(utf_16("grün\n")).code, OK);
+    assert_ne!(log_in(placeholder.into()).code, OK);
+    let rejected = log_in(latin_1("grün\r\n"));
+    assert!(rejected.code == USAGE && rejected.stderr.contains("never guessed"), "{}", rejected.stderr);
 }
 
 #[test]

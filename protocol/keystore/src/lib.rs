@@ -102,7 +102,7 @@ impl KeyStore {
 
     /// Returns the text of a PEM file, with each marker and each line of Base64 on a line of its own.
     pub fn pem(&self) -> Result<String, String> {
-        let text = highwater_text::file::decode(&self.0).map_err(|_| UNKNOWN_FORMAT.to_owned())?;
+        let text = highwater_text::file::decode_ascii(&self.0).map_err(|_| UNKNOWN_FORMAT.to_owned())?;
         Ok(in_lines(&text))
     }
 

@@ -6,14 +6,13 @@ use std::fs::File;
 use std::io::{Error, ErrorKind, Read, Result};
 use std::path::Path;
 
+use encoding_rs::{Encoding, UTF_8};
+
+use crate::encoding::{self, Origin};
+
 /// The largest file with settings, a secret, keys or certificates.
 pub const MAX_BYTES: u64 = 4 << 20;
 
-/// What Windows-1252 has in place of the control characters 0x80 to 0x9f of Latin-1.
-const WINDOWS_1252: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
-    '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
-];
 const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Ctrl-Z, which `copy` on Windows appends to the files that it joins.
 const END_OF_FILE: char = '\u{1a}';
@@ -23,14 +22,14 @@ pub fn read(path: &Path) -> Result<String> {
     read_at_most(path, MAX_BYTES)
 }
 
-/// Reads a text file with another limit.
+/// Reads a text file of at most `max_bytes`. Its lines end with LF in the result.
 pub fn read_at_most(path: &Path, max_bytes: u64) -> Result<String> {
-    decode(&bytes_of(File::open(path)?, max_bytes)?)
+    decode_file(path, &bytes_of(File::open(path)?, max_bytes)?)
 }
 
-/// Reads text from standard input or another stream.
-pub fn text_of(source: impl Read) -> Result<String> {
-    decode(&bytes_of(source, MAX_BYTES)?)
+/// Reads at most [`MAX_BYTES`] of text from standard input. Its lines end with LF in the result.
+pub fn read_standard_input() -> Result<String> {
+    decode_file(Path::new("stdin"), &bytes_of(std::io::stdin(), MAX_BYTES)?)
 }
 
 /// Reads a file that contains nothing but a password or a token. Line ends after it do not count.
@@ -38,9 +37,15 @@ pub fn read_secret(path: &Path) -> Result<String> {
     secret_of(File::open(path)?)
 }
 
-/// Reads a password or a token from standard input or another stream.
+/// Reads a password or a token from standard input or another stream. It must be UTF-8 or have a byte-order mark.
 pub fn secret_of(source: impl Read) -> Result<String> {
-    let text = characters(&bytes_of(source, MAX_BYTES)?)?;
+    let bytes = bytes_of(source, MAX_BYTES)?;
+    let (text, _, is_malformed) = UTF_8.decode(&bytes);
+    let text = content(&text)?;
+    if is_malformed {
+        let reason = "it is not valid UTF-8 or UTF-16, and the encoding of a secret is never guessed: save it as UTF-8";
+        return Err(Error::new(ErrorKind::InvalidData, reason));
+    }
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 
@@ -49,12 +54,47 @@ pub fn read_bytes(path: &Path) -> Result<Vec<u8>> {
     bytes_of(File::open(path)?, MAX_BYTES)
 }
 
-/// Converts the bytes of a text file to text whose lines end with LF.
-///
-/// A byte-order mark announces UTF-8, UTF-16 or UTF-32. Otherwise a line is UTF-8 if it can be, and else Windows-1252,
-/// which has all letters of the Latin-1 in Java's properties files. Lines may end with LF, CRLF or CR.
+/// Converts the bytes of a text file to text whose lines end with LF, and reports a legacy encoding to the user.
+pub fn decode_file(name: &Path, bytes: &[u8]) -> Result<String> {
+    let (text, encoding) = text_and_encoding(bytes)?;
+    encoding::report(name, encoding);
+    Ok(text)
+}
+
+/// Converts bytes to text whose lines end with LF, without reporting a legacy encoding.
 pub fn decode(bytes: &[u8]) -> Result<String> {
-    let text = characters(bytes)?;
+    text_and_encoding(bytes).map(|(text, _)| text)
+}
+
+/// Converts a file in which only ASCII matters, such as PEM, to text whose lines end with LF.
+///
+/// That needs no guess: bytes in a legacy encoding become replacement characters.
+pub fn decode_ascii(bytes: &[u8]) -> Result<String> {
+    let (text, ..) = UTF_8.decode(bytes);
+    content(&text).map(with_line_feeds)
+}
+
+fn text_and_encoding(bytes: &[u8]) -> Result<(String, &'static Encoding)> {
+    // A byte-order mark takes precedence over the guess.
+    let (text, encoding, is_malformed) = encoding::detect(bytes, Origin::Western).decode(bytes);
+    let text = content(&text)?;
+    if is_malformed {
+        return Err(encoding::invalid_text(encoding));
+    }
+    Ok((with_line_feeds(text), encoding))
+}
+
+/// Returns decoded text without the marks that tools add around it. Fails if the file was no text.
+fn content(text: &str) -> Result<&str> {
+    if text.contains('\0') {
+        let reason = "it has zero bytes, as binary files, UTF-32 and UTF-16 without a byte-order mark have";
+        return Err(Error::new(ErrorKind::InvalidData, format!("{reason}: save it as UTF-8")));
+    }
+    Ok(text.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(END_OF_FILE))
+}
+
+/// Converts the line ends CRLF and CR to LF.
+fn with_line_feeds(text: &str) -> String {
     let mut lines = String::with_capacity(text.len());
     for line in text.split_inclusive('\n') {
         // Files that were joined have a mark at the start of each part.
@@ -64,7 +104,7 @@ pub fn decode(bytes: &[u8]) -> Result<String> {
         lines.push_str(&line.replace('\r', "\n"));
         lines.push_str(end);
     }
-    Ok(lines)
+    lines
 }
 
 /// The size that a file reports is not asked, because pipes and devices have none.
@@ -78,48 +118,6 @@ fn bytes_of(source: impl Read, max_bytes: u64) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn characters(bytes: &[u8]) -> Result<String> {
-    let invalid = |reason: &str| Error::new(ErrorKind::InvalidData, format!("{reason}: save it as UTF-8"));
-    let text = match bytes {
-        [0xff, 0xfe, 0, 0, rest @ ..] => utf_32(rest, u32::from_le_bytes),
-        [0, 0, 0xfe, 0xff, rest @ ..] => utf_32(rest, u32::from_be_bytes),
-        [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => Some(utf_8_or_windows_1252(rest)),
-    };
-    let text = text.ok_or_else(|| invalid("it has the byte-order mark of UTF-16 or UTF-32, but other text"))?;
-    if text.contains('\0') {
-        return Err(invalid("it has zero bytes, as binary files and UTF-16 without a byte-order mark have"));
-    }
-    Ok(text.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(END_OF_FILE).to_owned())
-}
-
-fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Option<String> {
-    let (units, []) = bytes.as_chunks() else { return None };
-    units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect()
-}
-
-fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (units, []) = bytes.as_chunks() else { return None };
-    char::decode_utf16(units.iter().map(|bytes| unit(*bytes))).map(|letter| letter.ok()).collect()
-}
-
-/// Decides for each line, so that an old comment does not change a password that a newer editor has added.
-fn utf_8_or_windows_1252(bytes: &[u8]) -> String {
-    let letter = |byte: &u8| match byte {
-        0x80..=0x9f => WINDOWS_1252[usize::from(byte - 0x80)],
-        _ => char::from(*byte),
-    };
-    let mut text = String::with_capacity(bytes.len());
-    for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {
-        match str::from_utf8(line) {
-            Ok(line) => text.push_str(line),
-            Err(_) => text.extend(line.iter().map(letter)),
-        }
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -130,21 +128,33 @@ mod tests {
         for end in ["\n", "\r\n", "\r", "\r\r\n"] {
             let saved = text.replace('\n', end);
             let marked = format!("\u{feff}{saved}");
-            let encodings: [Vec<u8>; 8] = [
+            let encodings: [Vec<u8>; 6] = [
                 saved.clone().into_bytes(),
                 marked.clone().into_bytes(),
                 format!("{saved}\u{1a}").into_bytes(),
                 saved.chars().map(|letter| u8::try_from(letter).unwrap_or(0x80)).collect(),
                 marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
                 marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-                marked.chars().flat_map(|letter| u32::from(letter).to_le_bytes()).collect(),
-                marked.chars().flat_map(|letter| u32::from(letter).to_be_bytes()).collect(),
             ];
             for bytes in encodings {
                 assert_eq!(decode(&bytes).expect("text"), text, "{bytes:?}");
             }
         }
-        assert_eq!(decode(b"# \xe9\n\xef\xbb\xbfa=\xc3\xa9").expect("two files joined"), "# é\na=é");
+    }
+
+    /// Without a region, the detector takes these for Big5, Polish and Latvian.
+    #[test]
+    fn short_values_in_latin_1_keep_their_letters() {
+        for value in ["s3cr£t", "£5", "naïve", "µg"] {
+            let line = format!("password={value}\n");
+            assert_eq!(decode(&encoding_rs::WINDOWS_1252.encode(&line).0).expect("text"), line);
+        }
+    }
+
+    #[test]
+    fn the_encoding_of_a_secret_is_never_guessed() {
+        let error = secret_of(&b"gr\xfcn\n"[..]).expect_err("Latin-1").to_string();
+        assert!(error.contains("never guessed"), "{error}");
     }
 
     #[test]
@@ -156,8 +166,9 @@ mod tests {
     fn what_is_not_text_or_has_no_end_is_rejected() {
         for (bytes, reason) in [
             (&b"a\0=\0b\0"[..], "UTF-16 without a byte-order mark"),
-            (b"\xff\xfea\0b", "but other text"),
-            (b"\xff\xfe\x00\xd8a\0", "but other text"),
+            (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
+            (b"\xff\xfea\0b", "not valid UTF-16LE"),
+            (b"\xff\xfe\x00\xd8a\0", "not valid UTF-16LE"),
         ] {
             let error = decode(bytes).expect_err(reason).to_string();
             assert!(error.contains(reason), "{error}");

@@ -3,6 +3,7 @@
 //!
 //! It does not know what a setting means. No error quotes the text, because any line may hold a secret.
 
+pub mod encoding;
 pub mod file;
 pub mod jaas;
 pub mod properties;

@@ -125,7 +125,7 @@ fn a_mistake_has_its_place_and_registers_nothing() {
     fixture.write("self.json", r#"{"items":{"$ref":"self.json#"}}"#);
     fixture.write("deep/up.proto", proto("good.proto", ""));
     fixture.write("latin.json", b"{\n\"enum\":[\"K\xf6ln\"]}");
-    fixture.says(OK, "schema check ~/latin.json", "~/latin.json:2: warning: this is not UTF-8");
+    fixture.says(OK, "schema check ~/latin.json", "~/latin.json is not UTF-8, and was read as windows-1252");
     for (code, file, expected) in [
         (USAGE, "unknown.proto", "~/unknown.proto:3:13: "),
         (NOT_FOUND, "missing.proto", "~/missing.proto:2:8: nowhere.proto is not in"),

@@ -11,7 +11,7 @@ const CONSTANT: u64 = 1024;
 pub fn run(bytes: &[u8]) {
     let secret = bounded(bytes.len(), CONSTANT, || secret_of(bytes));
     let decoded = bounded(bytes.len(), CONSTANT, || decode(bytes));
-    assert_eq!(secret.is_ok(), decoded.is_ok(), "a secret may have the encodings of other text");
+    assert!(secret.is_err() || decoded.is_ok(), "a secret is text");
     let Ok(text) = decoded else { return };
     assert!(!text.contains(['\r', '\0']), "{text:?}");
 

@@ -1,16 +1,20 @@
 //! A file that an argument names, or standard input. A regular one can be read several times.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, ErrorKind, Read, Result, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, Cursor, ErrorKind, Read, Result, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+use highwater_text::encoding::{self, Origin};
 
 use super::{container, text};
 use crate::failure::Failure;
 use crate::progress::Progress;
 
 const BUFFER_BYTES: usize = 64 << 10;
+/// The start of a pipe from which its encoding is detected.
+const PIPE_HEAD_BYTES: u64 = 1 << 20;
 
 pub(crate) struct InputFile {
     pub(crate) name: Arc<str>,
@@ -57,7 +61,28 @@ impl InputFile {
             file.seek(SeekFrom::Start(start))?;
         }
         let source = Box::new(BufReader::with_capacity(BUFFER_BYTES, CountedFile(file, self.progress.clone())));
-        if is_text { container::unpacked(source).and_then(text::decoded) } else { Ok(source) }
+        if is_text { container::unpacked(source).and_then(text::without_mark) } else { Ok(source) }
+    }
+
+    /// Opens text as UTF-8. Without a byte-order mark, its encoding is detected and reported.
+    pub(super) fn open_in_any_encoding(&self) -> Result<Box<dyn BufRead>> {
+        let mut source = self.open(true)?;
+        let sample;
+        if self.is_regular() {
+            sample = text::sample(source)?;
+            source = self.open(true)?;
+        } else {
+            let mut head = Vec::new();
+            source.by_ref().take(PIPE_HEAD_BYTES).read_to_end(&mut head)?;
+            // Complete the last line, so that the sample does not end within a character.
+            source.by_ref().take(PIPE_HEAD_BYTES).read_until(b'\n', &mut head)?;
+            sample = text::sample(&head[..])?;
+            source = Box::new(Cursor::new(head).chain(source));
+        }
+
+        let detected = encoding::detect(&sample, Origin::Western);
+        encoding::report(Path::new(&*self.name), detected);
+        Ok(encoding::decoded(source, detected))
     }
 
     pub(super) fn failure(&self, error: &std::io::Error) -> Failure {

@@ -39,7 +39,8 @@ pub(crate) fn read_standard_input() -> Result<String, Failure> {
     if bytes.len() as u64 > MAX_DOCUMENT_BYTES {
         return Err(Failure::Usage(format!("stdin has more than {} MiB: split it", MAX_DOCUMENT_BYTES >> 20)));
     }
-    highwater_text::file::decode(&bytes).map_err(|error| unreadable(Path::new("stdin"), &error))
+    let name = Path::new("stdin");
+    highwater_text::file::decode_file(name, &bytes).map_err(|error| unreadable(name, &error))
 }
 
 /// Returns the failure for a file that an argument names.
@@ -112,10 +113,12 @@ impl std::fmt::Display for RecordName {
     }
 }
 
-/// Opens a file, and returns it with its name; `-` is standard input. Text is decompressed, and decoded by its byte-order mark.
-pub(crate) fn open(path: &Path, is_text: bool) -> Result<(String, Box<dyn BufRead>), Failure> {
+/// Opens a text file of any size, compression and encoding as UTF-8, and returns it with its name.
+///
+/// `-` is standard input.
+pub(crate) fn open_text(path: &Path) -> Result<(String, Box<dyn BufRead>), Failure> {
     let file = InputFile::find(path)?;
-    let source = file.open(is_text).map_err(|error| file.failure(&error))?;
+    let source = file.open_in_any_encoding().map_err(|error| file.failure(&error))?;
     Ok((file.name.to_string(), source))
 }
 

@@ -1,110 +1,69 @@
-//! Decodes text as editors and Windows save it: skips a byte-order mark, and converts UTF-16 to UTF-8.
+//! Finds what the decoder of a stream needs: its byte-order mark, or a sample from which to detect its encoding.
 
 use std::io::{BufRead, Cursor, Error, Read, Result};
 
-/// Byte-order marks. One that begins with a shorter one comes after it.
-const MARKS: [(&[u8], Encoding); 5] = [
-    (b"\xef\xbb\xbf", Encoding::Utf8),
-    (b"\xff\xfe", Encoding::Utf16 { is_big_endian: false }),
-    (b"\xfe\xff", Encoding::Utf16 { is_big_endian: true }),
-    (b"\xff\xfe\0\0", Encoding::Utf32),
-    (b"\0\0\xfe\xff", Encoding::Utf32),
-];
+use encoding_rs::Encoding;
+use highwater_text::encoding::decoded;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Encoding {
-    Utf8,
-    Utf16 { is_big_endian: bool },
-    Utf32,
+/// The size from which a sample gets no more lines. The detector is too slow for all of a large file.
+const SAMPLE_BYTES: usize = 128 << 10;
+/// Sampling ends at a longer line.
+const MAX_LINE_BYTES: usize = 16 << 20;
+
+/// Decodes a stream by its byte-order mark, and removes the mark. A stream without a mark is returned unchanged.
+pub(super) fn without_mark(mut source: Box<dyn BufRead>) -> Result<Box<dyn BufRead>> {
+    // Wait for more bytes only if the first may begin a mark: someone may be typing the rest.
+    if !matches!(source.fill_buf()?, [0 | 0xef..=0xff, ..]) {
+        return Ok(source);
+    }
+
+    let mut head = Vec::new();
+    source.by_ref().take(4).read_until(b'\n', &mut head)?;
+    if matches!(head[..], [0xff, 0xfe, 0, 0] | [0, 0, 0xfe, 0xff]) {
+        return Err(Error::other("the text is UTF-32: save it as UTF-8"));
+    }
+    match Encoding::for_bom(&head) {
+        Some((encoding, mark_bytes)) => Ok(decoded(Cursor::new(head.split_off(mark_bytes)).chain(source), encoding)),
+        None => Ok(Box::new(Cursor::new(head).chain(source))),
+    }
 }
 
-/// Returns `source` as UTF-8 without its mark. Input without a mark is returned unchanged.
-pub(super) fn decoded(mut source: Box<dyn BufRead>) -> Result<Box<dyn BufRead>> {
-    let mut head = Vec::new();
-    // Reads no more bytes than may belong to a mark: someone may be typing the rest.
-    while MARKS.iter().any(|(mark, _)| mark.len() > head.len() && mark.starts_with(&head)) {
-        if source.by_ref().take(1).read_to_end(&mut head)? == 0 {
+/// Returns the first lines that have more than ASCII, wherever they are in the stream.
+pub(super) fn sample(mut source: impl BufRead) -> Result<Vec<u8>> {
+    let mut sample = Vec::new();
+    let mut lines = Vec::new();
+    while sample.len() < SAMPLE_BYTES && lines.len() <= MAX_LINE_BYTES {
+        let bytes = source.fill_buf()?;
+        if bytes.is_empty() {
+            add_lines(&mut sample, &lines);
             break;
         }
-    }
-    let found = MARKS.iter().rev().find(|(mark, _)| head.starts_with(mark));
-    let rest = head.split_off(found.map_or(0, |(mark, _)| mark.len()));
-    let source = Cursor::new(rest).chain(source);
-    match found {
-        None | Some((_, Encoding::Utf8)) => Ok(Box::new(source)),
-        Some((_, Encoding::Utf16 { is_big_endian })) => {
-            let is_big_endian = *is_big_endian;
-            Ok(Box::new(Utf16 { source, is_big_endian, read: 2, decoded: String::new(), consumed: 0 }))
-        }
-        Some((_, Encoding::Utf32)) => Err(Error::other("the text is UTF-32: save it as UTF-8")),
-    }
-}
 
-/// Converts UTF-16 to UTF-8 line by line, so that each record is sent as soon as it is there.
-struct Utf16<R> {
-    source: R,
-    is_big_endian: bool,
-    /// Bytes read so far, for error messages.
-    read: u64,
-    decoded: String,
-    /// Bytes of `decoded` that were consumed.
-    consumed: usize,
-}
-
-impl<R: BufRead> BufRead for Utf16<R> {
-    fn fill_buf(&mut self) -> Result<&[u8]> {
-        /// Longer lines are returned in parts.
-        const MAX_BYTES: usize = 64 << 10;
-        if self.consumed >= self.decoded.len() {
-            self.decoded.clear();
-            self.consumed = 0;
-            while self.decoded.len() < MAX_BYTES && !self.decoded.ends_with('\n') {
-                let Some(character) = self.character()? else { break };
-                self.decoded.push(character);
-            }
-        }
-        Ok(self.decoded.as_bytes().get(self.consumed..).unwrap_or_default())
-    }
-
-    fn consume(&mut self, count: usize) {
-        self.consumed = self.consumed.saturating_add(count);
-    }
-}
-
-impl<R: BufRead> Read for Utf16<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        let count = self.fill_buf()?.read(buffer)?;
-        self.consume(count);
-        Ok(count)
-    }
-}
-
-impl<R: BufRead> Utf16<R> {
-    fn character(&mut self) -> Result<Option<char>> {
-        let Some(first) = self.unit()? else { return Ok(None) };
-        let is_half = (0xd800..0xdc00).contains(&first);
-        let second = if is_half { self.unit()? } else { None };
-        let mut characters = char::decode_utf16(std::iter::once(first).chain(second));
-        characters.next().transpose().map_err(|_| self.wrong())
-    }
-
-    fn unit(&mut self) -> Result<Option<u16>> {
-        let mut pair = Vec::with_capacity(2);
-        let count = self.source.by_ref().take(2).read_to_end(&mut pair)?;
-        self.read = self.read.saturating_add(u64::try_from(count).unwrap_or(0));
-        match pair[..] {
-            [] => Ok(None),
-            [first, second] if self.is_big_endian => Ok(Some(u16::from_be_bytes([first, second]))),
-            [first, second] => Ok(Some(u16::from_le_bytes([first, second]))),
-            _ => Err(self.wrong()),
+        // Take whole lines, because half a character would rule out the right encoding.
+        let last_end = bytes.iter().rposition(is_line_end);
+        let count = last_end.map_or(bytes.len(), |end| end + 1);
+        lines.extend_from_slice(&bytes[..count]);
+        source.consume(count);
+        if last_end.is_some() {
+            add_lines(&mut sample, &lines);
+            lines.clear();
         }
     }
+    Ok(sample)
+}
 
-    fn wrong(&self) -> Error {
-        let read = self.read;
-        Error::other(format!(
-            "the text has a UTF-16 byte-order mark, but is not valid UTF-16 at byte {read}: save it as UTF-8"
-        ))
+pub(super) fn is_line_end(byte: &u8) -> bool {
+    matches!(byte, b'\r' | b'\n')
+}
+
+fn add_lines(sample: &mut Vec<u8>, lines: &[u8]) {
+    if lines.is_ascii() {
+        return;
+    }
+    for line in lines.split_inclusive(is_line_end) {
+        if sample.len() < SAMPLE_BYTES && !line.is_ascii() {
+            sample.extend_from_slice(line);
+        }
     }
 }
 
@@ -114,9 +73,18 @@ mod tests {
 
     fn read(bytes: &[u8]) -> std::result::Result<String, String> {
         let mut text = String::new();
-        let mut source = decoded(Box::new(Cursor::new(bytes.to_vec()))).map_err(|error| error.to_string())?;
+        let mut source = without_mark(Box::new(Cursor::new(bytes.to_vec()))).map_err(|error| error.to_string())?;
         source.read_to_string(&mut text).map_err(|error| error.to_string())?;
         Ok(text)
+    }
+
+    /// A pipe whose writer has not written more yet.
+    struct Stalled;
+
+    impl Read for Stalled {
+        fn read(&mut self, _: &mut [u8]) -> Result<usize> {
+            Err(Error::other("this read would block"))
+        }
     }
 
     #[test]
@@ -140,10 +108,19 @@ mod tests {
     }
 
     #[test]
+    fn a_line_of_a_pipe_is_returned_before_the_next_one_arrives() {
+        for bytes in [&b"a\n"[..], b"\xef\xbb\xbfa\n", b"\xff\xfea\0\n\0", b"\xfe\xff\0a\0\n"] {
+            let pipe = std::io::BufReader::new(bytes.chain(Stalled));
+            let line = without_mark(Box::new(pipe)).expect("opens").lines().next();
+            assert_eq!(line.expect("a line").expect("it does not wait"), "a", "{bytes:?}");
+        }
+    }
+
+    #[test]
     fn invalid_text_is_rejected_with_its_cause() {
         for (bytes, why) in [
-            (&b"\xff\xfea\0b"[..], "byte 5"),
-            (b"\xff\xfe\x00\xd8a\0", "byte 6"),
+            (&b"\xff\xfea\0b"[..], "not valid UTF-16LE"),
+            (b"\xff\xfe\x00\xd8a\0", "not valid UTF-16LE"),
             (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
             (b"\0\0\xfe\xff\0\0\0a", "UTF-32"),
         ] {

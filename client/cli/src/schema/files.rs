@@ -15,7 +15,7 @@ use super::transfer::read_bytes;
 use crate::failure::Failure;
 use crate::{input, output};
 
-/// As UTF-32, a character takes four bytes.
+/// In UTF-16 with CRLF, a line break takes four bytes.
 const MAX_FILE_BYTES: u64 = 4 * limits::SCHEMA_BYTES as u64;
 /// Of JSON Schema, beside those that start with `$`. Draft 4 also has `id`, but so do most records.
 const KEYWORDS: &str = "type enum const title description default examples format definitions allOf anyOf oneOf not if \
@@ -90,30 +90,15 @@ pub(crate) fn parse_format(text: &str) -> Result<Format, String> {
     Format::from_name(text).ok_or_else(|| "write avro, protobuf or json".to_owned())
 }
 
-/// Returns the text, and the first line whose encoding had to be guessed.
-pub(super) fn read_quietly(path: &Path) -> Result<(String, Option<usize>), Failure> {
-    let bytes = read_bytes(path, MAX_FILE_BYTES).map_err(|error| input::unreadable(path, &error))?;
-    let text = highwater_text::file::decode(&bytes).map_err(|error| input::unreadable(path, &error))?;
-    Ok((text, first_guessed_line(&bytes)))
-}
-
-/// Returns the number of the first line that is not UTF-8, unless a byte order mark says UTF-16 or UTF-32.
-fn first_guessed_line(bytes: &[u8]) -> Option<usize> {
-    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 0, 0xfe, 0xff, ..]) {
-        return None;
-    }
-    let mut lines = bytes.split(|byte| *byte == b'\n');
-    let index = lines.position(|line| str::from_utf8(line).is_err())?;
-    Some(index + 1)
+/// Reads a file that may turn out not to be needed, so its encoding is not reported.
+pub(super) fn read_quietly(path: &Path) -> Result<String, Failure> {
+    let text = read_bytes(path, MAX_FILE_BYTES).and_then(|bytes| highwater_text::file::decode(&bytes));
+    text.map_err(|error| input::unreadable(path, &error))
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
-    let (text, guessed) = read_quietly(path)?;
-    if let Some(line) = guessed {
-        let name = SchemaOrigin::of_file(path).name;
-        eprintln!("{name}:{line}: warning: this is not UTF-8, and was read as Windows-1252: save the file as UTF-8");
-    }
-    Ok(text)
+    let text = read_bytes(path, MAX_FILE_BYTES).and_then(|bytes| highwater_text::file::decode_file(path, &bytes));
+    text.map_err(|error| input::unreadable(path, &error))
 }
 
 impl Root {

@@ -159,7 +159,7 @@ impl Search {
                 if is_deep && entry.file_type().map_err(unreadable)?.is_dir() {
                     folders.push((path, true));
                 } else if is_schema && path.is_file() && seen.insert(identity(&path)) {
-                    let (text, _) = match files::read_quietly(&path) {
+                    let text = match files::read_quietly(&path) {
                         // Not all JSON is a schema.
                         Err(_) if self.format == Format::Json => continue,
                         read => read?,

@@ -87,7 +87,7 @@ pub(super) async fn import(arguments: ImportArguments) -> Result<(), Failure> {
 }
 
 fn read(file: &Path) -> Result<Contents, Failure> {
-    let text = read_bytes(file, MAX_FILE_BYTES).and_then(|bytes| highwater_text::file::decode(&bytes));
+    let text = read_bytes(file, MAX_FILE_BYTES).and_then(|bytes| highwater_text::file::decode_file(file, &bytes));
     let text = text.map_err(|error| input::unreadable(file, &error))?;
     serde_json::from_str(&text).map_err(|error| {
         let line = error.line();

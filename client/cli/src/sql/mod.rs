@@ -176,7 +176,7 @@ async fn work(arguments: &SqlArguments, folder: &Path, is_at_prompt: &AtomicBool
 
 /// Returns a copy of standard input in UTF-8. DuckDB misreads other encodings, some of them silently.
 async fn decoded_input(folder: &str) -> Result<File, Failure> {
-    let text = in_thread(|| highwater_text::file::text_of(std::io::stdin())).await;
+    let text = in_thread(highwater_text::file::read_standard_input).await;
     let text =
         text.map_err(|error| Failure::error(format!("cannot read the statements on standard input: {error}")))?;
     let path = Path::new(folder).join("input.sql");

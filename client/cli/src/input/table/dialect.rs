@@ -6,9 +6,9 @@ use std::io::{Error, Result};
 use csv::StringRecord;
 
 use super::CsvFlags;
-use super::encoding::is_line_end;
 use super::number::{is_number, is_year};
 use super::rows::{self, Dialect};
+use crate::input::text::is_line_end;
 
 pub(in crate::input) const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The rows that are looked at, and those among them that may stand above a header.

@@ -7,7 +7,6 @@ mod amount;
 mod cell;
 mod columns;
 mod dialect;
-mod encoding;
 mod flags;
 mod notes;
 mod number;
@@ -25,16 +24,17 @@ use std::io::{BufRead, Cursor, Error, Read, Result};
 use encoding_rs::{Encoding, UTF_8};
 use highwater_common::record::CliRecord;
 use highwater_common::wording::count;
+use highwater_text::encoding::{Origin, decoded, detect};
 
-use self::cell::CellType;
+use self::cell::{CellType, shown};
 use self::columns::Columns;
 pub(super) use self::dialect::SEPARATORS;
-use self::encoding::{Evidence, decoded, is_line_end};
 pub(crate) use self::flags::CsvFlags;
 use self::rows::{Dialect, Rows};
 pub(crate) use self::schema::SchemaTypes;
 use self::survey::{Findings, Survey};
 use self::totals::Totals;
+use super::text::{self, is_line_end};
 
 /// The start of a file that chooses its dialect, and that of a pipe that chooses everything.
 const HEAD_BYTES: u64 = 1 << 20;
@@ -192,15 +192,30 @@ fn choose_encoding(mut source: impl BufRead, flags: &CsvFlags, findings: &mut Fi
         return utf_16.ok_or_else(|| Error::other(why));
     }
 
-    let evidence = Evidence::gather(head.chain(source))?;
-    // UTF-16 with a byte-order mark is UTF-8 by now.
+    let sample = text::sample(head.chain(source))?;
+    let detected = detect(&sample, Origin::Unknown);
+
+    // The flag is for files that are not UTF-8. UTF-16 with a byte-order mark is UTF-8 by now.
     let is_converted = utf_16.is_some() && !head.contains(&0);
-    let named = if is_converted { None } else { flags.encoding };
-    let encoding = evidence.encoding(named)?;
-    if encoding != UTF_8 && named.is_none() {
-        findings.detected.push(format!("read {}, as in {} (--encoding)", encoding.name(), evidence.example(encoding)));
+    let is_utf_8 = detected == UTF_8 && !sample.is_empty();
+    if let Some(named) = flags.encoding
+        && !is_converted
+        && !is_utf_8
+    {
+        return Ok(named);
     }
-    Ok(encoding)
+
+    if detected != UTF_8 {
+        findings.detected.push(format!("read {}, as in {} (--encoding)", detected.name(), example(&sample, detected)));
+    }
+    Ok(detected)
+}
+
+/// Quotes the first word of a sample that has more than ASCII, so that the user can check a detected encoding.
+fn example(sample: &[u8], encoding: &'static Encoding) -> String {
+    let (text, _) = encoding.decode_without_bom_handling(sample);
+    let mut words = text.split(|letter: char| letter.is_ascii() && !letter.is_ascii_alphanumeric());
+    shown(words.find(|word| !word.is_ascii()).unwrap_or_default())
 }
 
 fn read_head(source: &mut dyn BufRead) -> Result<Vec<u8>> {

@@ -4,9 +4,9 @@
 
 use std::io::{BufRead, Error, ErrorKind, Read, Result};
 
-use super::encoding::is_line_end;
+use crate::input::text::is_line_end;
 
-pub(super) const MAX_ROW_BYTES: usize = 16 << 20;
+const MAX_ROW_BYTES: usize = 16 << 20;
 const MAX_CELLS: usize = 20_000;
 /// The most bytes that are checked at a time.
 const STEP_BYTES: usize = 64 << 10;

@@ -225,7 +225,7 @@ impl<'a> Rows<'a> {
         self.reader.read_record(&mut self.spare).map_err(|error| match error.kind() {
             ErrorKind::Utf8 { .. } => {
                 let number = self.reader.position().record();
-                Error::other(format!("row {number} is not UTF-8: name its --encoding, such as windows-1252"))
+                Error::other(format!("row {number} is not UTF-8: correct it, or name the --encoding of the file"))
             }
             ErrorKind::Io(cause) => Error::new(cause.kind(), cause.to_string()),
             _ => Error::other(error.to_string()),

@@ -40,7 +40,7 @@ pub(super) struct Users {
 pub(super) fn read(files: &[PathBuf]) -> Result<Users, Failure> {
     let mut dump = Dump::default();
     for file in files {
-        let (name, source) = input::open(file, true)?;
+        let (name, source) = input::open_text(file)?;
         dump.add(source).map_err(|reason| Failure::error(reason).about(name))?;
     }
     // A dump that ends between two batches looks whole.
@@ -120,7 +120,12 @@ fn next_line(source: &mut impl BufRead) -> Result<Option<String>, String> {
     if read == 0 {
         return Ok(None);
     }
-    highwater_text::file::decode(&line).map(Some).map_err(|_| format!("it is not text: {NO_DUMP}"))
+    if line.contains(&0) {
+        return Err(format!("it is not text: {NO_DUMP}"));
+    }
+    let line = str::from_utf8(&line).map_err(|_| "it is not UTF-8: save the dump as UTF-8")?;
+    // Files that were joined have a byte-order mark at the start of each part.
+    Ok(Some(line.trim_start_matches('\u{feff}').to_owned()))
 }
 
 /// Decodes the salt, the stored key and the server key.
