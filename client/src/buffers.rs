@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use tokio::time::Instant;
 
 /// The allocator reuses smaller buffers well.
@@ -52,11 +52,6 @@ impl Buffers {
         while self.lent.pop_front_if(|oldest| oldest.until <= now).is_some() {}
         self.lent.back().map(|newest| newest.until)
     }
-}
-
-/// Returns the bytes in a buffer that is not much larger than they are.
-pub(crate) fn fitted(bytes: BytesMut) -> Bytes {
-    if bytes.len() < bytes.capacity() / 8 { Bytes::copy_from_slice(&bytes) } else { bytes.freeze() }
 }
 
 #[cfg(test)]

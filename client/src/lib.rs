@@ -30,7 +30,6 @@ mod fetched;
 pub mod group;
 mod handler;
 pub mod hooks;
-mod lz4;
 mod probe;
 pub mod producer;
 mod property;

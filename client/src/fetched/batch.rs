@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_protocol::records::batch::{Batch, BatchHeader, HEADER_BYTES, RecordsError};
-use highwater_protocol::records::compression::{Compression, decompress};
+use highwater_protocol::records::borrowed::{BorrowedHeaders, BorrowedRecord, visit_records};
+use highwater_protocol::records::compression::{Compression, decompress_with};
 use highwater_protocol::records::record::Header;
 
 use crate::buffers::Buffers;
 use crate::hooks::TransferredBatch;
-use crate::lz4;
 use crate::record::ConsumerRecord;
 
 /// Consecutive records of one partition, at least one. [`Consumer::next_batch`](crate::Consumer::next_batch) returns
@@ -43,8 +43,7 @@ pub struct ConsumerRecordRef<'a> {
     pub key: Option<&'a [u8]>,
     /// The value; `None` (null) marks the key as deleted.
     pub value: Option<&'a [u8]>,
-    /// The encoded headers, without their number.
-    headers: &'a [u8],
+    headers: BorrowedHeaders<'a>,
     batch: &'a ConsumerBatch,
 }
 
@@ -54,9 +53,6 @@ pub struct BatchRecords<'a> {
     batch: &'a ConsumerBatch,
     left: &'a [u8],
 }
-
-/// Why a record is invalid.
-type Invalid = &'static str;
 
 impl ConsumerBatch {
     /// Returns the topic.
@@ -105,36 +101,21 @@ impl ConsumerBatch {
     ) -> Result<Self, RecordsError> {
         let header = batch.header;
         let compression = batch.header.compression()?;
-        let payload = batch.payload();
-        let usual = if compression == Compression::Lz4 { lz4::decompress(&payload, limit, buffers) } else { None };
-        let bytes = usual.map_or_else(|| decompress(compression, &payload, limit), Ok)?;
-        let topic = Arc::clone(topic);
-        let batch = Self {
-            topic,
-            partition,
-            header,
-            compression,
-            bytes,
-            position: 0,
-            first_offset,
-            last_offset: -1,
-            records: 0,
-        };
-        let mut left = &batch.bytes[..];
+        let bytes = decompress_with(compression, &batch.payload(), limit, &mut |bytes| buffers.take(bytes))?;
+
         let mut records = 0;
         let mut last_offset = -1;
-        for index in 0..header.count {
-            let offset = batch.check(&mut left).map_err(|reason| RecordsError::BadRecord { index, reason })?;
+        visit_records(&bytes, header.count, |_, record| {
+            let offset = header.record_offset(record.offset_delta);
             if offset >= first_offset {
                 records += 1;
                 last_offset = offset;
             }
-        }
-        // Java rejects this too, so all clients read the same records.
-        if !left.is_empty() {
-            return Err(RecordsError::BadRecord { index: header.count.max(0), reason: "bytes after the last record" });
-        }
-        Ok(Self { records, last_offset, ..batch })
+            Ok::<_, RecordsError>(())
+        })?;
+
+        let topic = Arc::clone(topic);
+        Ok(Self { topic, partition, header, compression, bytes, position: 0, first_offset, last_offset, records })
     }
 
     /// Removes the first record.
@@ -160,38 +141,6 @@ impl ConsumerBatch {
             compressed_bytes: self.header.total_bytes(),
         }
     }
-
-    /// Reads a record with all its headers, and returns its offset.
-    #[inline(always)]
-    fn check<'a>(&'a self, left: &mut &'a [u8]) -> Result<i64, Invalid> {
-        let (ConsumerRecordRef { offset, mut headers, .. }, count) = self.read(left)?;
-        if count > headers.len() {
-            return Err("more headers than bytes");
-        }
-        for _ in 0..count {
-            header(&mut headers)?;
-        }
-        if headers.is_empty() { Ok(offset) } else { Err("bytes after the record") }
-    }
-
-    /// Reads a record, and returns it with the number of its headers.
-    #[inline(always)]
-    fn read<'a>(&'a self, left: &mut &'a [u8]) -> Result<(ConsumerRecordRef<'a>, usize), Invalid> {
-        let body = field(left)?.ok_or("a record without a length")?;
-        let (_attributes, mut body) = body.split_first().ok_or("an empty record")?;
-        let timestamp_delta = varint(&mut body)?;
-        let offset_delta = varint(&mut body)?;
-        let key = field(&mut body)?;
-        let value = field(&mut body)?;
-        let count = length(&mut body)?.ok_or("a header count below zero")?;
-        let offset = self.header.base_offset.saturating_add(offset_delta);
-        let timestamp = if self.header.is_log_append_time() {
-            self.header.max_timestamp
-        } else {
-            self.header.base_timestamp.saturating_add(timestamp_delta)
-        };
-        Ok((ConsumerRecordRef { offset, timestamp, key, value, headers: body, batch: self }, count))
-    }
 }
 
 impl<'a> IntoIterator for &'a ConsumerBatch {
@@ -208,11 +157,15 @@ impl<'a> Iterator for BatchRecords<'a> {
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
+        let batch = self.batch;
         loop {
             // The records were checked, so only their end is an error.
-            let (record, _) = self.batch.read(&mut self.left).ok()?;
-            if record.offset >= self.batch.first_offset {
-                return Some(record);
+            let record = BorrowedRecord::split_off(&mut self.left).ok()?;
+            let offset = batch.header.record_offset(record.offset_delta);
+            if offset >= batch.first_offset {
+                let timestamp = batch.header.record_timestamp(record.timestamp_delta);
+                let BorrowedRecord { key, value, headers, .. } = record;
+                return Some(ConsumerRecordRef { offset, timestamp, key, value, headers, batch });
             }
         }
     }
@@ -221,13 +174,12 @@ impl<'a> Iterator for BatchRecords<'a> {
 impl<'a> ConsumerRecordRef<'a> {
     /// Returns key and value of the headers in their original order, including duplicates.
     pub fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
-        let mut left = self.headers;
-        std::iter::from_fn(move || header(&mut left).ok())
+        self.headers.iter()
     }
 
     /// Returns the value of the last header with this key; `None` if there is none, or if its value is null.
     pub fn header(&self, key: impl AsRef<[u8]>) -> Option<&'a [u8]> {
-        self.headers().filter(|(name, _)| *name == key.as_ref()).last()?.1
+        self.headers.last(key.as_ref())
     }
 
     /// Returns a record that can outlive the batch. It shares the memory of the batch.
@@ -258,42 +210,6 @@ impl fmt::Debug for ConsumerRecordRef<'_> {
     }
 }
 
-fn header<'a>(left: &mut &'a [u8]) -> Result<(&'a [u8], Option<&'a [u8]>), Invalid> {
-    Ok((field(left)?.ok_or("a header without a key")?, field(left)?))
-}
-
-/// Reads a length and that many bytes.
-#[inline(always)]
-fn field<'a>(left: &mut &'a [u8]) -> Result<Option<&'a [u8]>, Invalid> {
-    let Some(length) = length(left)? else { return Ok(None) };
-    left.split_off(..length).map(Some).ok_or("a length beyond the end")
-}
-
-#[inline(always)]
-fn length(left: &mut &[u8]) -> Result<Option<usize>, Invalid> {
-    match varint(left)? {
-        -1 => Ok(None),
-        length => usize::try_from(length).map(Some).map_err(|_| "a negative length"),
-    }
-}
-
-#[inline(always)]
-fn varint(left: &mut &[u8]) -> Result<i64, Invalid> {
-    let mut value = 0u64;
-    let mut shift = 0;
-    loop {
-        let byte = *left.split_off_first().ok_or("a number beyond the end")?;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Ok((value >> 1).cast_signed() ^ -(value & 1).cast_signed());
-        }
-        shift += 7;
-        if shift > 63 {
-            return Err("a number without an end");
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use highwater_protocol::records::builder::BatchBuilder;
@@ -305,7 +221,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn records_and_errors_equal_those_of_the_protocol_crate(
+        fn records_and_errors_equal_those_of_owned_records(
             written in any_records(),
             first_offset in 0..3i64,
             damage in prop::option::of((HEADER_BYTES - 4..HEADER_BYTES + 20, any::<u8>())),

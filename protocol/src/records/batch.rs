@@ -1,6 +1,6 @@
 //! The header of a record batch: what a broker checks, stamps and indexes without reading the records.
 
-use bytes::{Buf, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 
 use super::compression::Compression;
 use crate::ids::{LeaderEpoch, Offset, Timestamp};
@@ -20,8 +20,9 @@ const CRC_END: usize = 21;
 /// Smallest length field that a message of any format can have.
 const MIN_MESSAGE_BYTES: usize = 14;
 const TIMESTAMP_TYPE: i16 = 1 << 3;
-const TRANSACTIONAL: i16 = 1 << 4;
-const CONTROL: i16 = 1 << 5;
+/// The attribute of a batch that is part of a transaction.
+pub const TRANSACTIONAL: i16 = 1 << 4;
+pub(super) const CONTROL: i16 = 1 << 5;
 const DELETE_HORIZON: i16 = 1 << 6;
 
 /// Why a batch is invalid.
@@ -131,6 +132,56 @@ impl BatchHeader {
     /// The base sequence of a filler. No producer has it.
     pub(super) const FILLER_SEQUENCE: i32 = -2;
 
+    /// Returns the header of a batch without records and without a producer id.
+    pub fn empty(codec: Compression) -> Self {
+        Self {
+            base_offset: 0,
+            length: 0,
+            leader_epoch: -1,
+            crc: 0,
+            attributes: codec.number(),
+            last_offset_delta: -1,
+            base_timestamp: 0,
+            max_timestamp: -1,
+            producer_id: -1,
+            producer_epoch: -1,
+            base_sequence: -1,
+            count: 0,
+        }
+    }
+
+    /// Writes this header over the first [`HEADER_BYTES`] of a batch, with the batch's actual length.
+    ///
+    /// The caller finishes the batch with [`stamp_crc`].
+    pub fn write(&self, mut batch: &mut [u8]) {
+        let length = i32::try_from(batch.len().saturating_sub(PREFIX_BYTES)).unwrap_or(i32::MAX);
+        batch.put_i64(self.base_offset);
+        batch.put_i32(length);
+        batch.put_i32(self.leader_epoch);
+        batch.put_i8(MAGIC);
+        batch.put_u32(self.crc);
+        batch.put_i16(self.attributes);
+        batch.put_i32(self.last_offset_delta);
+        batch.put_i64(self.base_timestamp);
+        batch.put_i64(self.max_timestamp);
+        batch.put_i64(self.producer_id);
+        batch.put_i16(self.producer_epoch);
+        batch.put_i32(self.base_sequence);
+        batch.put_i32(self.count);
+    }
+
+    /// Counts one more record of a batch that is being built. Returns its offset delta and its timestamp delta.
+    #[inline]
+    pub fn add_record(&mut self, timestamp: i64) -> (i64, i64) {
+        if self.count == 0 {
+            self.base_timestamp = timestamp;
+        }
+        self.max_timestamp = self.max_timestamp.max(timestamp);
+        self.last_offset_delta = self.count;
+        self.count = self.count.saturating_add(1);
+        (self.last_offset_delta.into(), timestamp.saturating_sub(self.base_timestamp))
+    }
+
     /// Reads a header. Checks only its magic byte.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordsError> {
         let short = || RecordsError::Truncated { wanted: HEADER_BYTES, left: bytes.len() };
@@ -168,12 +219,25 @@ impl BatchHeader {
         Offset(self.base_offset.saturating_add(i64::from(self.last_offset_delta)).saturating_add(1))
     }
 
+    /// Returns the offset of the batch's record with this offset delta.
+    #[inline]
+    pub fn record_offset(&self, delta: i64) -> i64 {
+        self.base_offset.saturating_add(delta)
+    }
+
+    /// Returns the timestamp of the batch's record with this timestamp delta. A broker's time replaces it.
+    #[inline]
+    pub fn record_timestamp(&self, delta: i64) -> i64 {
+        if self.is_log_append_time() { self.max_timestamp } else { self.base_timestamp.saturating_add(delta) }
+    }
+
     /// Returns the compression codec.
     pub fn compression(&self) -> Result<Compression, RecordsError> {
         Compression::from_number(self.attributes & 7).ok_or(RecordsError::UnknownCodec(self.attributes & 7))
     }
 
     /// Returns whether the broker set the timestamp.
+    #[inline]
     pub fn is_log_append_time(&self) -> bool {
         self.attributes & TIMESTAMP_TYPE != 0
     }
@@ -360,6 +424,14 @@ pub fn stamp_last_offset_delta(bytes: &mut [u8], delta: i32) {
     if let Some(field) = bytes.get_mut(OUTSIDE_CRC + 6..OUTSIDE_CRC + 10) {
         field.copy_from_slice(&delta.to_be_bytes());
     }
+    stamp_crc(bytes);
+}
+
+/// Writes the producer id, its epoch and the first sequence number into a batch, and updates the CRC.
+pub fn stamp_producer(bytes: &mut [u8], id: i64, epoch: i16, base_sequence: i32) {
+    put(bytes, 43, &id.to_be_bytes());
+    put(bytes, 51, &epoch.to_be_bytes());
+    put(bytes, 53, &base_sequence.to_be_bytes());
     stamp_crc(bytes);
 }
 

@@ -1,9 +1,10 @@
 //! Builds batches for producers, transaction markers, and recompression.
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 
-use super::batch::{Batch, BatchHeader, HEADER_BYTES, MAGIC, PREFIX_BYTES, RecordsError, put, stamp_crc};
+use super::batch::{Batch, BatchHeader, CONTROL, HEADER_BYTES, RecordsError, TRANSACTIONAL, stamp_crc};
 use super::compression::{Compression, Decompressor, compress, compress_from, decompressed_length};
+use super::layout::write_record;
 pub use super::marker::Marker;
 use super::marker::TransactionMarker;
 use super::record::Record;
@@ -20,21 +21,7 @@ pub struct BatchBuilder {
 impl BatchBuilder {
     /// Creates an empty batch without a producer id. Offsets start at 0.
     pub fn new(codec: Compression) -> Self {
-        let header = BatchHeader {
-            base_offset: 0,
-            length: 0,
-            leader_epoch: -1,
-            crc: 0,
-            attributes: codec.number(),
-            last_offset_delta: -1,
-            base_timestamp: 0,
-            max_timestamp: -1,
-            producer_id: -1,
-            producer_epoch: -1,
-            base_sequence: -1,
-            count: 0,
-        };
-        Self { codec, level: None, header, records: BytesMut::new() }
+        Self { codec, level: None, header: BatchHeader::empty(codec), records: BytesMut::new() }
     }
 
     /// Sets the compression level.
@@ -53,13 +40,13 @@ impl BatchBuilder {
 
     /// Marks the batch as part of a transaction.
     pub fn transactional(mut self) -> Self {
-        self.header.attributes |= 1 << 4;
+        self.header.attributes |= TRANSACTIONAL;
         self
     }
 
     /// Marks the batch as a transaction marker.
     pub(super) fn control(mut self) -> Self {
-        self.header.attributes |= 1 << 5;
+        self.header.attributes |= CONTROL;
         self
     }
 
@@ -92,21 +79,16 @@ impl BatchBuilder {
     }
 
     fn without_records(offsets: i32, base_sequence: i32) -> BytesMut {
-        let header = Self::new(Compression::None).header;
+        let header = BatchHeader::empty(Compression::None);
         let last_offset_delta = offsets.saturating_sub(1);
         assemble(BatchHeader { last_offset_delta, base_timestamp: -1, base_sequence, ..header }, &Bytes::new())
     }
 
     /// Adds a record with the next offset.
     pub fn push(&mut self, record: &Record) {
-        if self.header.count == 0 {
-            self.header.base_timestamp = record.timestamp;
-        }
-        self.header.max_timestamp = self.header.max_timestamp.max(record.timestamp);
-        let delta = record.timestamp.saturating_sub(self.header.base_timestamp);
-        record.encode(i64::from(self.header.count), delta, &mut self.records);
-        self.header.count = self.header.count.saturating_add(1);
-        self.header.last_offset_delta = self.header.last_offset_delta.saturating_add(1);
+        let (offset_delta, timestamp_delta) = self.header.add_record(record.timestamp);
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        write_record(&mut self.records, offset_delta, timestamp_delta, key, value, &record.headers);
     }
 
     /// Returns the number of records so far.
@@ -153,22 +135,9 @@ pub fn recompress(
 
 pub(super) fn assemble(header: BatchHeader, records: &Bytes) -> BytesMut {
     let mut out = BytesMut::with_capacity(HEADER_BYTES.saturating_add(records.len()));
-    out.put_i64(header.base_offset);
-    out.put_i32(0);
-    out.put_i32(header.leader_epoch);
-    out.put_i8(MAGIC);
-    out.put_u32(0);
-    out.put_i16(header.attributes);
-    out.put_i32(header.last_offset_delta);
-    out.put_i64(header.base_timestamp);
-    out.put_i64(header.max_timestamp);
-    out.put_i64(header.producer_id);
-    out.put_i16(header.producer_epoch);
-    out.put_i32(header.base_sequence);
-    out.put_i32(header.count);
-    out.put_slice(records);
-    let behind = out.len().saturating_sub(PREFIX_BYTES);
-    put(&mut out, 8, &i32::try_from(behind).unwrap_or(i32::MAX).to_be_bytes());
+    out.resize(HEADER_BYTES, 0);
+    out.extend_from_slice(records);
+    header.write(&mut out);
     stamp_crc(&mut out);
     out
 }

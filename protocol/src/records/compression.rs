@@ -2,10 +2,10 @@
 
 use std::io::{Read, Write};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 
 use super::batch::{BatchHeader, HEADER_BYTES, RecordsError};
-use super::lz4::Lz4Reader;
+use super::lz4::{self, Lz4Reader};
 use super::memory::{self, ReservedMemory, UNRESERVED_BYTES, reserve};
 use super::snappy::LongBlock;
 use super::zstd_reader::{ZstdReader, largest_window};
@@ -25,6 +25,9 @@ const LONG_SNAPPY_BLOCK: usize = 1 << 20;
 const ZSTD_LARGE_WINDOW_LEVEL: i32 = 20;
 const ZSTD_WRITE_WINDOW_LOG: u32 = 23;
 const INFLATE_STEP: usize = 16 * 1024;
+
+/// Returns an empty buffer with at least this capacity. A caller that has a pool of buffers takes it from there.
+pub type Allocator<'a> = dyn FnMut(usize) -> BytesMut + 'a;
 
 /// The compression codec of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -87,6 +90,30 @@ pub fn compress(codec: Compression, level: Option<i32>, bytes: &[u8]) -> Result<
     compress_into(LimitedBuffer::new(usize::MAX, usize::MAX), codec, level, bytes, bytes.len()).map(Bytes::from)
 }
 
+/// Returns a batch with these records, compressed. Its first [`HEADER_BYTES`] are zeros, for the header to replace.
+pub fn compress_after_header(
+    codec: Compression,
+    level: Option<i32>,
+    records: &[u8],
+    allocate: &mut Allocator<'_>,
+) -> Result<BytesMut, RecordsError> {
+    let mut start_batch = |payload_bytes| {
+        let mut batch = allocate(HEADER_BYTES + payload_bytes);
+        batch.resize(HEADER_BYTES, 0);
+        batch
+    };
+    if codec == Compression::Lz4 {
+        let mut batch = start_batch(lz4::max_frame_bytes(records));
+        lz4::compress(records, &mut batch);
+        return Ok(batch);
+    }
+
+    let payload = compress(codec, level, records)?;
+    let mut batch = start_batch(payload.len());
+    batch.extend_from_slice(&payload);
+    Ok(batch)
+}
+
 /// Compresses `length` bytes from a source, to at most `limit` bytes. Only the result is completely in memory. There is
 /// room for one copy of it.
 pub(super) fn compress_from(
@@ -126,17 +153,7 @@ fn compress_into(
             copy_into(&mut source, flate2::write::GzEncoder::new(packed, level)).and_then(|encoder| encoder.finish())
         }
         Compression::Snappy => compress_snappy(source, packed),
-        Compression::Lz4 => {
-            let info = lz4_flex::frame::FrameInfo::new()
-                .block_mode(lz4_flex::frame::BlockMode::Independent)
-                .block_size(lz4_flex::frame::BlockSize::Max64KB);
-            let encoder = lz4_flex::frame::FrameEncoder::with_frame_info(info, packed);
-            copy_into(&mut source, encoder).and_then(|mut encoder| {
-                // Without this, a frame of one block gets its size in the header, which Java's frames do not have.
-                encoder.flush()?;
-                Ok(encoder.finish()?)
-            })
-        }
+        Compression::Lz4 => lz4::compress_stream(source, length, packed),
         Compression::Zstd => {
             let level = level.filter(|level| *level != -1).unwrap_or(3);
             zstd_encoder(packed, level, length)
@@ -215,24 +232,37 @@ pub(super) fn records_error(error: std::io::Error) -> RecordsError {
 
 /// Decompresses bytes, to at most `limit` bytes.
 pub fn decompress(codec: Compression, bytes: &Bytes, limit: usize) -> Result<Bytes, RecordsError> {
-    match codec {
-        Compression::None if bytes.len() > limit => Err(RecordsError::TooLarge(limit)),
-        Compression::None => Ok(bytes.clone()),
-        codec => {
-            let mut inflated = Vec::new();
-            let most_bytes = if memory::is_limited() { UNRESERVED_BYTES } else { usize::MAX };
-            if read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, most_bytes)? {
-                return Ok(Bytes::from(inflated));
-            }
+    decompress_with(codec, bytes, limit, &mut BytesMut::with_capacity)
+}
 
-            // Only decompression tells how much to reserve.
-            let length = decompressed_length(codec, bytes, limit)?;
-            let memory = reserve(length)?;
-            inflated = Vec::with_capacity(length);
-            read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, length)?;
-            Ok(memory.attach_to(inflated))
-        }
+/// Decompresses bytes, to at most `limit` bytes. If the size can be estimated, the buffer comes from `allocate`.
+pub fn decompress_with(
+    codec: Compression,
+    bytes: &Bytes,
+    limit: usize,
+    allocate: &mut Allocator<'_>,
+) -> Result<Bytes, RecordsError> {
+    if codec == Compression::None {
+        return if bytes.len() > limit { Err(RecordsError::TooLarge(limit)) } else { Ok(bytes.clone()) };
     }
+
+    let unreserved_bytes = if memory::is_limited() { UNRESERVED_BYTES } else { usize::MAX };
+    if codec == Compression::Lz4
+        && let Some(inflated) = lz4::decompress_at_once(bytes, limit.min(unreserved_bytes), allocate)
+    {
+        return Ok(inflated);
+    }
+    let mut inflated = Vec::new();
+    if read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, unreserved_bytes)? {
+        return Ok(Bytes::from(inflated));
+    }
+
+    // Only decompression tells how much to reserve.
+    let length = decompressed_length(codec, bytes, limit)?;
+    let memory = reserve(length)?;
+    inflated = Vec::with_capacity(length);
+    read_into(&mut inflated, Decompressor::new(codec, bytes, limit)?, length)?;
+    Ok(memory.attach_to(inflated))
 }
 
 /// Reads until the buffer has more than `most_bytes`. Returns whether the source has ended before.

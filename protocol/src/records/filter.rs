@@ -9,8 +9,8 @@ use bytes::{Buf, BufMut, BytesMut};
 use super::batch::{Batch, BatchHeader, RecordsError};
 use super::builder::assemble;
 use super::compression::compress_from;
+use super::layout::{RecordHead, RecordInput};
 use super::outline::Outline;
-use super::record::{length, put_varint, varint_bytes};
 use super::stream::RecordStream;
 use crate::ids::Offset;
 
@@ -167,24 +167,12 @@ impl RecordStart {
         Self { outline, key_length: stream.key_length(), rest_bytes: stream.record_bytes() }
     }
 
-    /// Returns the numbers after the record's attributes, in a batch with this header.
-    fn numbers(self, header: &BatchHeader) -> [i64; 3] {
-        let timestamp_delta = self.outline.timestamp.wrapping_sub(header.base_timestamp);
-        let offset_delta = self.outline.offset.saturating_sub(header.base_offset);
-        [timestamp_delta, offset_delta, self.key_length]
-    }
-
-    /// Returns the bytes of the record after its length.
-    fn body_bytes(self, header: &BatchHeader) -> usize {
-        let [first, second, third] = self.numbers(header);
-        self.rest_bytes.saturating_add(1 + varint_bytes(first) + varint_bytes(second) + varint_bytes(third))
-    }
-
-    fn encode(self, header: &BatchHeader, out: &mut BytesMut) {
-        put_varint(out, length(self.body_bytes(header)));
-        out.put_u8(0);
-        for number in self.numbers(header) {
-            put_varint(out, number);
+    /// Returns the head that the record has in a batch with this header.
+    fn head(self, header: &BatchHeader) -> RecordHead {
+        RecordHead {
+            timestamp_delta: self.outline.timestamp.wrapping_sub(header.base_timestamp),
+            offset_delta: self.outline.offset.saturating_sub(header.base_offset),
+            key_length: self.key_length,
         }
     }
 }
@@ -215,8 +203,8 @@ impl Selection {
         self.bits.resize(position / 64 + 1, 0);
         self.bits[position / 64] |= 1 << (position % 64);
 
-        let body_bytes = self.new_start(start, position).body_bytes(&self.header);
-        self.bytes = self.bytes.saturating_add(body_bytes).saturating_add(varint_bytes(length(body_bytes)));
+        let head = self.new_start(start, position).head(&self.header);
+        self.bytes = self.bytes.saturating_add(head.record_size(start.rest_bytes));
         if self.header.count == 0 || start.outline.timestamp > self.header.max_timestamp {
             self.header.max_timestamp = start.outline.timestamp;
         }
@@ -226,7 +214,7 @@ impl Selection {
     /// Returns the start that the record at a position of the old batch gets.
     fn new_start(&self, mut start: RecordStart, position: usize) -> RecordStart {
         if self.renumbers {
-            start.outline.offset = self.header.base_offset.saturating_add(length(position));
+            start.outline.offset = self.header.base_offset.saturating_add(position as i64);
         }
         start
     }
@@ -288,7 +276,7 @@ impl SelectedRecords<'_> {
             self.position += 1;
             if self.selection.contains(position) {
                 let start = self.selection.new_start(RecordStart::of(&self.stream, outline), position);
-                start.encode(&self.selection.header, &mut self.start);
+                start.head(&self.selection.header).write(&mut self.start, start.rest_bytes);
                 return Ok(true);
             }
         }

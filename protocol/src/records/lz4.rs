@@ -1,4 +1,5 @@
-//! Decompresses an LZ4 frame block by block, straight from the bytes of its batch.
+//! Writes and reads LZ4 frames, straight from and into the buffers of batches. The streams of `lz4_flex` would copy
+//! each byte three times.
 //!
 //! It reads what Java reads: one frame with independent blocks. Bytes after the frame are ignored.
 //!
@@ -9,12 +10,15 @@
 //! ```
 
 use std::hash::Hasher;
-use std::io::Read;
+use std::io::{Read, Write};
 
-use lz4_flex::block::decompress_into;
+use bytes::{Bytes, BytesMut};
+use lz4_flex::block::{compress_into, decompress_into, get_maximum_output_size};
 use twox_hash::XxHash32;
 
 use super::batch::RecordsError;
+use super::compression::Allocator;
+use super::memory::fitted;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
 /// The flags that every frame needs: version 1, and independent blocks.
@@ -29,7 +33,98 @@ const MAX_RATIO: usize = 255;
 /// Go's clients announce blocks of 4 MiB for every batch. The first attempt has room for this ratio, or for 64 KiB.
 const USUAL_RATIO: usize = 16;
 const USUAL_BLOCK_BYTES: usize = 64 << 10;
+/// What Java, librdkafka and this module write: independent blocks of up to 64 KiB, without checksums and sizes.
+const USUAL_HEADER: [u8; 7] = [0x04, 0x22, 0x4d, 0x18, REQUIRED_FLAGS, 0x40, 0x82];
+const LENGTH_BYTES: usize = 4;
+const END_MARK: [u8; LENGTH_BYTES] = [0; LENGTH_BYTES];
 
+/// Returns the largest size of the frame that [`compress`] writes for this input.
+pub(super) fn max_frame_bytes(bytes: &[u8]) -> usize {
+    let blocks = bytes.chunks(USUAL_BLOCK_BYTES).map(|block| LENGTH_BYTES + get_maximum_output_size(block.len()));
+    USUAL_HEADER.len() + blocks.sum::<usize>() + END_MARK.len()
+}
+
+/// Appends a frame with these bytes.
+pub(super) fn compress(bytes: &[u8], out: &mut BytesMut) {
+    out.extend_from_slice(&USUAL_HEADER);
+    for block in bytes.chunks(USUAL_BLOCK_BYTES) {
+        compress_block(block, out);
+    }
+    out.extend_from_slice(&END_MARK);
+}
+
+/// Writes a frame with the bytes of a source, of which it holds one block at a time.
+pub(super) fn compress_stream<W: Write>(mut source: impl Read, length: usize, mut out: W) -> std::io::Result<W> {
+    let mut block = Vec::with_capacity(length.min(USUAL_BLOCK_BYTES));
+    let mut compressed = BytesMut::new();
+    out.write_all(&USUAL_HEADER)?;
+    while source.by_ref().take(USUAL_BLOCK_BYTES as u64).read_to_end(&mut block)? > 0 {
+        compress_block(&block, &mut compressed);
+        out.write_all(&compressed)?;
+        block.clear();
+        compressed.clear();
+    }
+    out.write_all(&END_MARK)?;
+    Ok(out)
+}
+
+/// Appends a block with its length. A block that does not shrink is stored as it is.
+fn compress_block(block: &[u8], out: &mut BytesMut) {
+    let start = out.len() + LENGTH_BYTES;
+    out.resize(start + get_maximum_output_size(block.len()), 0);
+    let (length, flag) = match compress_into(block, &mut out[start..]) {
+        Ok(length) if length < block.len() => (length, 0),
+        _ => {
+            out[start..start + block.len()].copy_from_slice(block);
+            (block.len(), STORED)
+        }
+    };
+    out[start - LENGTH_BYTES..start].copy_from_slice(&(length as u32 | flag).to_le_bytes());
+    out.truncate(start + length);
+}
+
+/// Decompresses a whole frame into one buffer, without a copy.
+///
+/// Returns `None` if the frame has an unusual header, is damaged, or might exceed `limit` bytes. [`Lz4Reader`] then
+/// reads it, or says what is wrong with it.
+pub(super) fn decompress_at_once(frame: &[u8], limit: usize, allocate: &mut Allocator<'_>) -> Option<Bytes> {
+    if !frame.starts_with(&USUAL_HEADER) {
+        return None;
+    }
+
+    let mut reader = Lz4Reader::new(frame).ok()?;
+    let mut blocks = Vec::new();
+    let mut capacity: usize = 0;
+    while let Some(block) = reader.split_off_block().ok()? {
+        capacity = capacity.saturating_add(reader.max_decompressed_bytes(block.bytes));
+        if capacity > limit {
+            return None;
+        }
+        blocks.push(block);
+    }
+
+    let mut out = allocate(capacity);
+    for Block { bytes, is_stored } in blocks {
+        if is_stored {
+            out.extend_from_slice(bytes);
+        } else {
+            let start = out.len();
+            out.resize(start + reader.max_decompressed_bytes(bytes), 0);
+            let length = decompress_into(bytes, &mut out[start..]).ok()?;
+            out.truncate(start + length);
+        }
+    }
+    Some(fitted(out))
+}
+
+/// A block within its frame.
+struct Block<'a> {
+    bytes: &'a [u8],
+    /// Whether the bytes are not compressed.
+    is_stored: bool,
+}
+
+/// Decompresses a frame while it is read, and holds one block at a time.
 pub(super) struct Lz4Reader<'a> {
     /// The blocks that are still compressed, and what follows them.
     left: &'a [u8],
@@ -77,11 +172,12 @@ impl<'a> Lz4Reader<'a> {
         })
     }
 
-    fn next_block(&mut self) -> Result<(), RecordsError> {
+    /// Removes the next block from the frame. Returns `None` at the end mark.
+    fn split_off_block(&mut self) -> Result<Option<Block<'a>>, RecordsError> {
         let marked_length = u32::from_le_bytes(take(&mut self.left)?);
         let length = (marked_length & !STORED) as usize;
         if length == 0 {
-            return self.finish();
+            return Ok(None);
         }
         if length > self.max_block_bytes {
             return Err(invalid("has a block that is too long"));
@@ -91,7 +187,16 @@ impl<'a> Lz4Reader<'a> {
         if self.has_block_checksums && take(&mut self.left)? != checksum(bytes) {
             return Err(invalid("has a wrong block checksum"));
         }
-        self.end = if marked_length & STORED == 0 { self.decompress(bytes)? } else { self.copy(bytes) };
+        Ok(Some(Block { bytes, is_stored: marked_length & STORED != 0 }))
+    }
+
+    fn max_decompressed_bytes(&self, block: &[u8]) -> usize {
+        self.max_block_bytes.min(block.len() * MAX_RATIO)
+    }
+
+    fn next_block(&mut self) -> Result<(), RecordsError> {
+        let Some(Block { bytes, is_stored }) = self.split_off_block()? else { return self.finish() };
+        self.end = if is_stored { self.copy(bytes) } else { self.decompress(bytes)? };
         self.given = 0;
 
         self.content_bytes += self.end as u64;
@@ -103,7 +208,7 @@ impl<'a> Lz4Reader<'a> {
 
     /// Decompresses a block, and returns its length.
     fn decompress(&mut self, bytes: &[u8]) -> Result<usize, RecordsError> {
-        let most_bytes = self.max_block_bytes.min(bytes.len() * MAX_RATIO);
+        let most_bytes = self.max_decompressed_bytes(bytes);
         let usual_bytes = most_bytes.min(USUAL_BLOCK_BYTES.max(bytes.len() * USUAL_RATIO));
 
         let mut length = decompress_into(bytes, self.room(usual_bytes));
@@ -172,11 +277,9 @@ fn invalid(reason: &str) -> RecordsError {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
+    use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 
-    use bytes::Bytes;
-    use lz4_flex::frame::{BlockSize, FrameEncoder, FrameInfo};
-
+    use super::*;
     use crate::records::compression::{Compression, decompress};
     use crate::testing::Chance;
 
@@ -198,6 +301,45 @@ mod tests {
                     let read = decompress(Compression::Lz4, &frame(&content, block_size, is_checked), 1 << 20);
                     assert!(read.as_ref() == Ok(&content), "{symbols} symbols, {block_size:?}, {is_checked}");
                 }
+            }
+        }
+    }
+
+    fn read_all(mut reader: impl Read) -> Option<Bytes> {
+        let mut content = Vec::new();
+        reader.read_to_end(&mut content).ok()?;
+        Some(content.into())
+    }
+
+    #[test]
+    fn both_ways_to_write_give_one_frame_that_the_library_reads() {
+        let mut chance = Chance::new(2);
+        let block = USUAL_BLOCK_BYTES;
+        for (length, symbols) in [(0, 1), (1, 1), (300, 3), (block, 1), (block + 1, 256), (140_000, 5)] {
+            let content: Bytes = (0..length).map(|_| chance.below(symbols) as u8).collect();
+            let mut frame = BytesMut::new();
+            compress(&content, &mut frame);
+            assert!(frame.len() <= max_frame_bytes(&content), "{length}");
+            assert!(frame == compress_stream(&content[..], length, Vec::new()).expect("compresses"), "{length}");
+            assert!(read_all(FrameDecoder::new(&frame[..])).as_ref() == Some(&content), "{length}");
+
+            let at_once = |limit| decompress_at_once(&frame, limit, &mut BytesMut::with_capacity);
+            assert!(at_once(1 << 20) == Some(content), "{length}");
+            assert_eq!(at_once(length.saturating_sub(1)).is_some(), length == 0);
+        }
+    }
+
+    #[test]
+    fn both_ways_to_read_agree_on_a_damaged_frame() {
+        let mut good = BytesMut::new();
+        compress(&b"paid, shipped, ".repeat(9), &mut good);
+        let mut chance = Chance::new(3);
+        for _ in 0..500 {
+            let mut frame = good.clone();
+            frame[chance.below(good.len() as u64) as usize] = chance.bits() as u8;
+            frame.truncate(good.len() - chance.below(6) as usize);
+            if let Some(content) = decompress_at_once(&frame, 1 << 20, &mut BytesMut::with_capacity) {
+                assert_eq!(read_all(Lz4Reader::new(&frame).expect("a header")), Some(content), "{frame:?}");
             }
         }
     }

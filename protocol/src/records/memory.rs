@@ -4,7 +4,7 @@
 
 use std::sync::OnceLock;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 
 use super::batch::RecordsError;
 
@@ -40,6 +40,11 @@ pub fn reserve(bytes: usize) -> Result<ReservedMemory, RecordsError> {
 /// Whether a reservation can fail in this process.
 pub fn is_limited() -> bool {
     SOURCE.get().is_some()
+}
+
+/// Returns the bytes in a buffer that is not much larger than they are.
+pub fn fitted(bytes: BytesMut) -> Bytes {
+    if bytes.len() < bytes.capacity() / 8 { Bytes::copy_from_slice(&bytes) } else { bytes.freeze() }
 }
 
 impl ReservedMemory {

@@ -6,18 +6,17 @@ use std::io::Read;
 use bytes::Bytes;
 
 use super::batch::{BatchHeader, RecordsError};
+use super::borrowed::content;
 use super::compression::{Compression, Decompressor, records_error};
+use super::layout::{INT_BYTES, LONG_BYTES, RecordInput, short_number};
 use super::memory::reserve;
 use super::outline::Outline;
-use super::record::{DELIVER_AT, Header, Record, get_bytes, get_header_count, get_headers, unzigzag};
+use super::record::{DELIVER_AT, Header, Record, shared_headers};
 
 /// Number of bytes to decompress at a time.
 const READ_BYTES: usize = 16 * 1024;
 /// A longer value of the header [`DELIVER_AT`] is no time.
 const DELIVER_AT_BYTES: usize = 1024;
-/// The longest encodings of numbers with 32 and 64 bits. Only the timestamp of a record has 64.
-const INT_BYTES: u32 = 5;
-const LONG_BYTES: u32 = 10;
 
 /// The records of a batch. After [`Self::advance`], the caller may read the rest of the record in one of several ways.
 pub struct RecordStream<'a> {
@@ -95,29 +94,22 @@ impl<'a> RecordStream<'a> {
         if !self.fill()? {
             return Err(self.bad("the batch has fewer records than its header says"));
         }
-        self.record_bytes = self.length()?.ok_or_else(|| self.bad("a record without a length"))?;
-        let _attributes = self.byte()?;
-        let timestamp_delta = self.varint(LONG_BYTES)?;
-        let offset_delta = self.varint(self.number_bytes)?;
-        self.key_length = self.varint(self.number_bytes)?;
-
-        let timestamp = if self.header.is_log_append_time() {
-            self.header.max_timestamp
-        } else {
-            self.header.base_timestamp.saturating_add(timestamp_delta)
-        };
-        let offset = self.header.base_offset.saturating_add(offset_delta);
-        Ok(Some(Outline { offset, timestamp, has_key: self.key_length >= 0 }))
+        self.record_bytes = self.record_length()?;
+        let head = self.head()?;
+        self.key_length = head.key_length;
+        Ok(Some(Outline {
+            offset: self.header.record_offset(head.offset_delta),
+            timestamp: self.header.record_timestamp(head.timestamp_delta),
+            has_key: head.key_length >= 0,
+        }))
     }
 
     /// Checks the rest of the record.
     pub fn check_record(&mut self) -> Result<(), RecordsError> {
         self.key_and_value(|_| ())?;
-        for _ in 0..self.header_count()? {
-            let key_length = self.header_key_length()?;
-            self.visit(key_length, |_| ())?;
-            let value_length = self.length()?.unwrap_or(0);
-            self.visit(value_length, |_| ())?;
+        for _ in 0..self.limited_header_count()? {
+            self.header_key()?;
+            self.field()?;
         }
         self.check_record_end()
     }
@@ -126,7 +118,7 @@ impl<'a> RecordStream<'a> {
     pub fn summary(&mut self, visit_key: impl FnMut(&[u8])) -> Result<RecordSummary, RecordsError> {
         let has_value = self.key_and_value(visit_key)?;
         let mut deliver_at = None;
-        for _ in 0..self.header_count()? {
+        for _ in 0..self.limited_header_count()? {
             deliver_at = self.header_if_deliver_at()?.or(deliver_at);
         }
         self.check_record_end()?;
@@ -135,19 +127,20 @@ impl<'a> RecordStream<'a> {
 
     /// Reads the rest of the record into memory of its own.
     pub fn record(&mut self, outline: Outline) -> Result<Record, RecordsError> {
-        let key_length = self.nullable(self.key_length)?;
-        let mut body = self.read_record()?;
-        if key_length.is_some_and(|length| length > body.len()) {
-            return Err(self.bad("a length beyond the end"));
-        }
-        let key = key_length.map(|length| body.split_to(length));
-        let value = get_bytes(&mut body).map_err(|reason| self.bad(reason))?;
+        // Reject a negative length before memory is reserved.
+        self.nullable(self.key_length)?;
+        let rest = self.read_record()?;
+        let (key, value, headers) = content(&rest, self.key_length).map_err(|reason| self.bad(reason))?;
 
-        let count = get_header_count(&mut body).map_err(|reason| self.bad(reason))?;
-        self.count_headers(count)?;
-        let _memory = reserve(count.saturating_mul(2 * size_of::<Header>()))?;
-        let headers = get_headers(body, count).map_err(|reason| self.bad(reason))?;
-        Ok(Record { offset: outline.offset, timestamp: outline.timestamp, key, value, headers })
+        self.count_headers(headers.len())?;
+        let _memory = reserve(headers.len().saturating_mul(2 * size_of::<Header>()))?;
+        Ok(Record {
+            offset: outline.offset,
+            timestamp: outline.timestamp,
+            key: key.map(|key| rest.slice_ref(key)),
+            value: value.map(|value| rest.slice_ref(value)),
+            headers: shared_headers(headers, &rest).map_err(|reason| self.bad(reason))?,
+        })
     }
 
     /// Skips the rest of the record.
@@ -181,11 +174,6 @@ impl<'a> RecordStream<'a> {
         Ok(())
     }
 
-    #[cold]
-    pub(super) fn bad(&self, reason: &'static str) -> RecordsError {
-        RecordsError::BadRecord { index: self.index, reason }
-    }
-
     /// Returns the unread bytes of the record.
     fn read_record(&mut self) -> Result<Bytes, RecordsError> {
         // The length is only the producer's word.
@@ -201,20 +189,15 @@ impl<'a> RecordStream<'a> {
     fn key_and_value(&mut self, visit_key: impl FnMut(&[u8])) -> Result<bool, RecordsError> {
         let key_length = self.nullable(self.key_length)?;
         self.visit(key_length.unwrap_or(0), visit_key)?;
-        let value_length = self.length()?;
-        self.visit(value_length.unwrap_or(0), |_| ())?;
-        Ok(value_length.is_some())
+        Ok(self.field()?.is_some())
     }
 
+    /// Reads the number of the record's headers, and counts them against the limit of the batch.
     #[inline]
-    fn header_count(&mut self) -> Result<usize, RecordsError> {
-        let count = self.length()?.ok_or_else(|| self.bad("a header count below zero"))?;
+    fn limited_header_count(&mut self) -> Result<usize, RecordsError> {
+        let count = self.header_count()?;
         self.count_headers(count)?;
         Ok(count)
-    }
-
-    fn header_key_length(&mut self) -> Result<usize, RecordsError> {
-        self.length()?.ok_or_else(|| self.bad("a header without a key"))
     }
 
     fn check_record_end(&self) -> Result<(), RecordsError> {
@@ -249,55 +232,10 @@ impl<'a> RecordStream<'a> {
         Ok(bytes)
     }
 
-    #[inline]
-    fn length(&mut self) -> Result<Option<usize>, RecordsError> {
-        let length = self.varint(self.number_bytes)?;
-        self.nullable(length)
-    }
-
-    /// The length -1 stands for null.
-    fn nullable(&self, length: i64) -> Result<Option<usize>, RecordsError> {
-        match length {
-            -1 => Ok(None),
-            length => usize::try_from(length).map(Some).map_err(|_| self.bad("a negative length")),
-        }
-    }
-
-    /// Reads a number of up to `most_bytes`. Nearly all have one or two bytes, which are in the buffer.
-    #[inline]
-    fn varint(&mut self, most_bytes: u32) -> Result<i64, RecordsError> {
-        let (value, bytes) = match self.buffer[self.at..self.end] {
-            [low @ ..0x80, ..] if self.record_bytes >= 1 => (u64::from(low), 1),
-            [low, high @ ..0x80, ..] if self.record_bytes >= 2 => (u64::from(low & 0x7f) | u64::from(high) << 7, 2),
-            _ => return self.long_varint(most_bytes),
-        };
-        self.at += bytes;
-        self.record_bytes -= bytes;
-        Ok(unzigzag(value))
-    }
-
+    /// Reads a number that is long, or that crosses the end of the buffer. This stays out of the hot loop.
     #[inline(never)]
-    fn long_varint(&mut self, most_bytes: u32) -> Result<i64, RecordsError> {
-        let mut value: u64 = 0;
-        for place in 0..most_bytes {
-            let byte = self.byte()?;
-            value |= u64::from(byte & 0x7f) << (place * 7);
-            if byte & 0x80 == 0 {
-                return Ok(unzigzag(value));
-            }
-        }
-        Err(self.bad("a number without an end"))
-    }
-
-    #[inline]
-    fn byte(&mut self) -> Result<u8, RecordsError> {
-        if self.record_bytes == 0 || !self.fill()? {
-            return Err(self.bad("a number beyond the end"));
-        }
-        let byte = self.buffer[self.at];
-        self.at += 1;
-        self.record_bytes -= 1;
-        Ok(byte)
+    fn rare_number(&mut self, max_bytes: u32) -> Result<i64, RecordsError> {
+        self.long_number(max_bytes)
     }
 
     /// Decompresses more bytes if necessary. Returns whether there are any.
@@ -316,5 +254,49 @@ impl<'a> RecordStream<'a> {
             self.at = 0;
         }
         Ok(())
+    }
+}
+
+/// No read goes beyond the end of the current record. Keys and values are skipped.
+impl RecordInput for RecordStream<'_> {
+    type Bytes = ();
+    type Error = RecordsError;
+
+    #[inline]
+    fn byte(&mut self) -> Result<u8, RecordsError> {
+        if self.record_bytes == 0 || !self.fill()? {
+            return Err(self.bad("a number beyond the end"));
+        }
+        let byte = self.buffer[self.at];
+        self.at += 1;
+        self.record_bytes -= 1;
+        Ok(byte)
+    }
+
+    #[inline]
+    fn number(&mut self, max_bytes: u32) -> Result<i64, RecordsError> {
+        match short_number(&self.buffer[self.at..self.end]) {
+            Some((number, size)) if size <= self.record_bytes => {
+                self.at += size;
+                self.record_bytes -= size;
+                Ok(number)
+            }
+            _ => self.rare_number(max_bytes),
+        }
+    }
+
+    #[inline]
+    fn next_bytes(&mut self, length: usize) -> Result<(), RecordsError> {
+        self.visit(length, |_| ())
+    }
+
+    #[cold]
+    fn bad(&self, reason: &'static str) -> RecordsError {
+        RecordsError::BadRecord { index: self.index, reason }
+    }
+
+    #[inline]
+    fn int_bytes(&self) -> u32 {
+        self.number_bytes
     }
 }

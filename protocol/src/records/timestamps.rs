@@ -2,9 +2,9 @@
 //! timestamp there.
 
 use super::batch::{BatchHeader, HEADER_BYTES, RecordsError};
+use super::borrowed::{check_end, split_off_timestamp};
 use super::compression::Compression;
 use super::outline::outlines_of;
-use super::record::unzigzag;
 
 /// The lowest and the highest timestamp of a batch. Records without a timestamp do not count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,46 +51,11 @@ pub fn timestamp_range(batch: &[u8], limit: usize) -> Result<TimestampRange, Rec
 fn uncompressed(header: &BatchHeader, mut left: &[u8]) -> Result<TimestampRange, RecordsError> {
     let mut timestamp_range = TimestampRange::NONE;
     for index in 0..header.count {
-        let bad = |reason| RecordsError::BadRecord { index, reason };
-        let length = varint(&mut left).and_then(|length| usize::try_from(length).ok());
-        let (record, behind) =
-            length.and_then(|length| left.split_at_checked(length)).ok_or_else(|| bad("a length beyond the end"))?;
-        // Skip the attributes.
-        let mut fields = record.get(1..).ok_or_else(|| bad("an empty record"))?;
-        let delta = varint(&mut fields).ok_or_else(|| bad("a number beyond the end"))?;
+        let delta = split_off_timestamp(&mut left).map_err(|reason| RecordsError::BadRecord { index, reason })?;
         timestamp_range.add(header.base_timestamp.saturating_add(delta));
-        left = behind;
     }
-    if left.is_empty() {
-        Ok(timestamp_range)
-    } else {
-        Err(RecordsError::BadRecord { index: header.count, reason: "bytes after the last record" })
-    }
-}
-
-#[inline]
-pub(super) fn varint(bytes: &mut &[u8]) -> Option<i64> {
-    let (value, behind) = match **bytes {
-        [low @ ..0x80, ref behind @ ..] => (u64::from(low), behind),
-        [low, high @ ..0x80, ref behind @ ..] => (u64::from(low & 0x7f) | u64::from(high) << 7, behind),
-        _ => return long_varint(bytes),
-    };
-    *bytes = behind;
-    Some(unzigzag(value))
-}
-
-#[inline(never)]
-fn long_varint(bytes: &mut &[u8]) -> Option<i64> {
-    let mut value: u64 = 0;
-    for place in 0..10u32 {
-        let (byte, behind) = bytes.split_first()?;
-        *bytes = behind;
-        value |= (u64::from(*byte) & 0x7f).wrapping_shl(place.wrapping_mul(7));
-        if byte & 0x80 == 0 {
-            return Some(unzigzag(value));
-        }
-    }
-    None
+    check_end(left, header.count)?;
+    Ok(timestamp_range)
 }
 
 #[cfg(test)]

@@ -167,12 +167,12 @@ impl Check<'_> {
     /// Returns the id and the payload of the key or value, unless that is null.
     fn split<'r>(&self, record: &BorrowedRecord<'r>) -> Option<Result<Framed<'r>, RecordError>> {
         let bytes = if self.part == Part::Key { record.key } else { record.value };
-        Some(frame::split(bytes?, record.last_header(self.part.header())))
+        Some(frame::split(bytes?, record.headers.last(self.part.header().as_bytes())))
     }
 
     /// Checks that a header has no part of the payload, and leaves no part of a position to it. Clients would read other bytes.
     fn check_header(&self, record: &BorrowedRecord<'_>, schema: &Schema) -> Result<(), RecordError> {
-        let Some(header) = record.last_header(self.part.header()) else { return Ok(()) };
+        let Some(header) = record.headers.last(self.part.header().as_bytes()) else { return Ok(()) };
         let (_, rest) = frame::split(&[], Some(header))?;
 
         let is_exact = if schema.format() == Format::Protobuf {
