@@ -1,4 +1,4 @@
-//! The slow disks, broken links and second clusters that DescribeNodes reports, with their names on the wire.
+//! The faults of running nodes that DescribeNodes reports, with their names on the wire.
 
 use crate::message::describe_nodes_response::DescribedFault;
 
@@ -33,6 +33,8 @@ pub enum NodeFault {
     SlowLinks(i32),
     /// It has formed a cluster of its own beside that of its peers, and serves no clients.
     SecondCluster(i32),
+    /// It lacks the memory to receive a large record from another node.
+    NoMemory(i32),
 }
 
 impl NodeFault {
@@ -46,6 +48,7 @@ impl NodeFault {
             Self::SlowDisk(node_id) => ("slow-disk", node_id, -1),
             Self::SlowLinks(node_id) => ("slow-links", node_id, -1),
             Self::SecondCluster(node_id) => ("second-cluster", node_id, -1),
+            Self::NoMemory(node_id) => ("no-memory", node_id, -1),
         };
         DescribedFault { kind: kind.to_owned(), node_id, receiver_id }
     }
@@ -61,6 +64,7 @@ impl NodeFault {
             "slow-disk" => Some(Self::SlowDisk(node_id)),
             "slow-links" => Some(Self::SlowLinks(node_id)),
             "second-cluster" => Some(Self::SecondCluster(node_id)),
+            "no-memory" => Some(Self::NoMemory(node_id)),
             _ => None,
         }
     }

@@ -87,6 +87,9 @@ pub const SLOW_DISK_NAMED_MS: u64 = 5000;
 /// The same for links, which may be compared only once for each test.
 pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_TEST_TICKS as u64 * RAFT_TICK_MS;
 
+/// A node reports for this long that it has lacked the memory for a message. The sender repeats it in much less time.
+pub const MISSING_MEMORY_NAMED_MS: u64 = 15_000;
+
 /// A slow disk counts as stuck once it has blocked a leader at so many runs of the periodic tasks.
 pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;
 

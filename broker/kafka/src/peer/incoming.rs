@@ -214,7 +214,8 @@ async fn receive_frames(
             return Ok(());
         }
         let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, access, &served, &mut actions);
-        let wanted = match hello.reported_lane().and_then(|number| queue.arrivals(number)) {
+        let arrivals = hello.reported_lane().and_then(|number| queue.arrivals(number));
+        let wanted = match arrivals {
             Some(arrivals) => arrivals.handle(count, receive),
             None => receive(),
         };
@@ -227,7 +228,10 @@ async fn receive_frames(
         if frame_bytes > LARGE_FRAME_BYTES && is_continued {
             let reservation = match large_frame.as_mut() {
                 Some(reservation) => reservation,
-                None => large_frame.insert(reserve_within(missing, LARGE_FRAME_WAIT).await.map_err(io::Error::other)?),
+                None => {
+                    let _busy = arrivals.map(|arrivals| arrivals.busy());
+                    large_frame.insert(reserve_frame(missing, &served).await?)
+                }
             };
             reservation.shrink_to(missing);
         } else if large_frame.take().is_some() {
@@ -238,6 +242,14 @@ async fn receive_frames(
             buffer.reserve(missing.max(READ_BYTES));
         }
     }
+}
+
+/// Waits for the memory of a large frame. Without it, the connection has to end, and the node reports why.
+async fn reserve_frame(bytes: usize, served: &ServingNode) -> io::Result<Reservation> {
+    reserve_within(bytes, LARGE_FRAME_WAIT).await.map_err(|error| {
+        served.node.note_missing_memory(bytes, served.clocks.read().now);
+        io::Error::other(error)
+    })
 }
 
 /// Handles all complete frames in the buffer. Returns the length of the incomplete one, or 0.

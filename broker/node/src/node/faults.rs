@@ -26,6 +26,9 @@ impl Node {
             if report.has_slow_links {
                 faults.insert(NodeFault::SlowLinks(node_id));
             }
+            if report.missing_memory_bytes > 0 {
+                faults.insert(NodeFault::NoMemory(node_id));
+            }
             for &to in report.stalled.iter().filter(|to| !report.unheard.contains(to)) {
                 faults.insert(NodeFault::LostEntries { from: node_id, to });
             }

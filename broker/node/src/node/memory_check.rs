@@ -5,7 +5,7 @@ use highwater_protocol::ids::Monotonic;
 
 use crate::base::outbox::Outbox;
 use crate::cluster::state_memory::StateUse;
-use crate::limits::STATE_MEMORY_LOG_MS;
+use crate::limits::{MISSING_MEMORY_NAMED_MS, STATE_MEMORY_LOG_MS};
 use crate::node::Node;
 
 /// When the log may next speak of each kind of state.
@@ -25,6 +25,11 @@ impl Node {
     /// Returns the memory that a kind of state takes on this node.
     pub fn state_use(&self, kind: StateKind) -> StateUse {
         self.context.memory.use_of(kind)
+    }
+
+    /// Notes that this node has given up a message of another node, for which it lacked this much memory.
+    pub fn note_missing_memory(&self, bytes: usize, now: Monotonic) {
+        self.self_check.lock().missing_memory = Some((bytes as u64, now.after_ms(MISSING_MEMORY_NAMED_MS)));
     }
 
     /// Has idle producers forgotten, and logs what is short. Call it about once a second.

@@ -33,6 +33,8 @@ pub(crate) struct SelfCheck {
     pub(super) isolated_ticks: u32,
     /// For how long it has heard no node, although they answer its requests.
     deaf_ticks: u32,
+    /// The bytes of the last message for which it lacked the memory, and until when it reports that.
+    pub(super) missing_memory: Option<(u64, Monotonic)>,
     set_aside_until: Monotonic,
     /// How long it stays aside once it is well.
     set_aside_ms: u64,
@@ -74,6 +76,11 @@ impl Node {
         let links = self.check_links(&peers, outbox);
         self.judge_pace(&mut report, &links, &peers, clock.now);
         report.stalled = links.stalled;
+        if let Some((bytes, until)) = self.self_check.lock().missing_memory
+            && clock.now < until
+        {
+            report.missing_memory_bytes = bytes;
+        }
         self.judge(&mut report, &peers, clock.now);
 
         let before = self.context.reports.of(own).unwrap_or_default();
@@ -201,6 +208,13 @@ fn log_changes(before: &NodeReport, report: &NodeReport) {
         tracing::warn!(
             node_id,
             "heartbeats reach another node, but entries do not; check the MTU and the firewalls on the way"
+        );
+    }
+    if report.missing_memory_bytes > 0 && before.missing_memory_bytes == 0 {
+        tracing::warn!(
+            needed_bytes = report.missing_memory_bytes,
+            "this node lacks the memory for a large record from its leader, so its replicas fall behind; give it more \
+             memory"
         );
     }
     if report.is_deaf && !before.is_deaf {

@@ -22,6 +22,9 @@ pub struct Arrivals {
     last_test: AtomicU64,
 }
 
+/// Marks the receiver as busy until it is dropped, which also happens when the task of its connection is cancelled.
+pub struct BusyReceiver<'a>(&'a Arrivals);
+
 /// The sending end.
 #[derive(Default)]
 pub(crate) struct LinkWatch {
@@ -56,10 +59,14 @@ impl Arrivals {
     /// Counts bytes that were read, and handles them.
     pub fn handle<T>(&self, bytes: usize, handle: impl FnOnce() -> T) -> T {
         self.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        let _busy = self.busy();
+        handle()
+    }
+
+    /// Tells the sender that this node is why nothing is read, so that the link does not count as stalled.
+    pub fn busy(&self) -> BusyReceiver<'_> {
         self.handlers.fetch_add(1, Ordering::Relaxed);
-        let handled = handle();
-        self.handlers.fetch_sub(1, Ordering::Relaxed);
-        handled
+        BusyReceiver(self)
     }
 
     pub(crate) fn record_test(&self, test: &LinkTest) {
@@ -72,6 +79,12 @@ impl Arrivals {
             is_busy: self.handlers.load(Ordering::Relaxed) > 0,
             last_test: self.last_test.load(Ordering::Relaxed),
         }
+    }
+}
+
+impl Drop for BusyReceiver<'_> {
+    fn drop(&mut self) {
+        self.0.handlers.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -39,6 +39,9 @@ pub struct NodeReport {
     /// Its entries arrive much more slowly than those of most nodes.
     #[prost(bool, tag = "12")]
     pub(crate) has_slow_links: bool,
+    /// The size of a message that it has lately given up for lack of memory, or 0.
+    #[prost(uint64, tag = "13")]
+    pub(crate) missing_memory_bytes: u64,
 }
 
 /// How a node has kept up in the last [`PACE_TICKS`](crate::limits::PACE_TICKS).
@@ -61,7 +64,7 @@ pub struct LinkReport {
     /// Parts of frames count too, because one large entry may take long.
     #[prost(uint64, tag = "1")]
     pub(crate) received_bytes: u64,
-    /// It is still handling what it has read, perhaps behind a slow disk.
+    /// It is still handling what it has read, perhaps behind a slow disk, or waits for the memory to read more.
     #[prost(bool, tag = "2")]
     pub(crate) is_busy: bool,
     #[prost(fixed64, tag = "3")]

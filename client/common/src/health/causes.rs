@@ -150,8 +150,8 @@ impl Symptoms {
             _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
 
-        let is_explained =
-            |id: &i32| self.faults.has_problem(Cause::Network, *id) || self.faults.has_problem(Cause::DiskSlow, *id);
+        let causes = [Cause::Network, Cause::DiskSlow, Cause::Memory];
+        let is_explained = |id: &i32| causes.iter().any(|cause| self.faults.has_problem(*cause, *id));
         let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
         let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"

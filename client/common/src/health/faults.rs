@@ -18,7 +18,7 @@ pub(super) struct Faults {
     pub(super) unregistered: Vec<i32>,
     /// The brokers with a disk that does not respond.
     pub(super) stuck: BTreeSet<i32>,
-    /// Slow disks, broken links and second clusters.
+    /// Slow disks, broken links, second clusters and too little memory.
     pub(super) of_progress: Vec<Problem>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,
@@ -43,7 +43,7 @@ impl Faults {
         faults
     }
 
-    /// Whether a slow disk or a broken link of a broker is known.
+    /// Whether a broker is known to make too little progress for this cause.
     pub(super) fn has_problem(&self, kind: Cause, broker: i32) -> bool {
         self.of_progress.iter().any(|problem| problem.kind == kind && problem.brokers.contains(&broker))
     }

@@ -100,6 +100,8 @@ pub enum Cause {
     Network,
     /// Nodes that should be one cluster belong to different ones.
     SecondCluster,
+    /// A broker lacks the memory for a record that it has to replicate.
+    Memory,
 }
 
 impl Problem {

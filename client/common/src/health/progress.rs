@@ -1,4 +1,4 @@
-//! Problems of nodes that run, but make too little progress: slow disks and broken links.
+//! Problems of nodes that run, but make too little progress: slow disks, broken links and too little memory.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -39,6 +39,7 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
             NodeFault::SlowDisk(node) => problems.push(slow_disk(node)),
             NodeFault::SlowLinks(node) => problems.push(slow_links(node)),
             NodeFault::SecondCluster(node) => problems.push(second_cluster::stopped(node)),
+            NodeFault::NoMemory(node) => problems.push(no_memory(node)),
             NodeFault::LostEntries { from, to } => without_entries.push((from, to)),
             NodeFault::LostHeartbeats { from, to } => without_heartbeats.push((from, to)),
             _ => {}
@@ -93,6 +94,16 @@ fn slow_links(node: i32) -> Problem {
         cause: format!("the links of node {node} are much slower than those of the other nodes"),
         effects: vec!["it is demoted: other nodes lead its partitions where they can".to_owned()],
         advice: "Check its network for packet loss, throttling, exhausted burst credits and other traffic".to_owned(),
+    }
+}
+
+fn no_memory(node: i32) -> Problem {
+    Problem {
+        kind: Cause::Memory,
+        brokers: vec![node],
+        cause: format!("node {node} lacks the memory for a large record from its leader"),
+        effects: vec!["its replicas fall behind".to_owned()],
+        advice: "Give it more memory. To prevent this, lower max.message.bytes of topics with large records".to_owned(),
     }
 }
 
