@@ -1,7 +1,7 @@
 //! `acl allow`, `acl deny` and `acl remove`.
 
 use clap::builder::NonEmptyStringValueParser;
-use highwater_client::admin::{Acl, AclFilter, AclHost, PatternFilter, Permission};
+use highwater_client::admin::{Acl, AclFilter, AclHost, PatternFilter, Permission, ResourceType};
 use highwater_common::token_denials;
 use highwater_protocol::user_group::TokenGroups;
 
@@ -10,6 +10,9 @@ use super::why::{Decision, decide};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{confirm, output};
+
+/// A request to delete this many ACLs needs no free memory on the nodes, even with the longest names.
+const DELETED_AT_A_TIME: usize = 250;
 
 /// Arguments of `acl allow` and `acl deny`.
 #[derive(clap::Args, Clone, Debug)]
@@ -122,11 +125,19 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     }
     let sentences: Vec<String> = found.iter().map(super::sentence).collect();
     confirm::destruction(&format!("delete these ACLs: {}", sentences.join("; ")), arguments.yes)?;
-    let filters: Vec<AclFilter> = found.iter().map(Acl::filter).collect();
-    for deleted in admin.delete_each_acl(&filters).await? {
-        for acl in deleted? {
-            let sentence = format!("deleted: {}", super::sentence(&acl));
-            output::changed(arguments.json, &super::object(&acl), &sentence)?;
+
+    // Between two requests, no ALLOW may be left without its DENY.
+    // The user may be the caller, who needs its ACLs for the cluster until the last request.
+    if found.len() > DELETED_AT_A_TIME {
+        found.sort_by_key(|acl| (acl.permission == Permission::Deny, acl.resource_type == ResourceType::Cluster));
+    }
+    for part in found.chunks(DELETED_AT_A_TIME) {
+        let filters: Vec<AclFilter> = part.iter().map(Acl::filter).collect();
+        for deleted in admin.delete_each_acl(&filters).await? {
+            for acl in deleted? {
+                let sentence = format!("deleted: {}", super::sentence(&acl));
+                output::changed(arguments.json, &super::object(&acl), &sentence)?;
+            }
         }
     }
     Ok(())
