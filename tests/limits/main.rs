@@ -6,6 +6,7 @@ mod greedy;
 mod hostile;
 mod http_limits;
 mod large_batches;
+mod memory_causes;
 mod open_files;
 mod quotas;
 mod small_memory;

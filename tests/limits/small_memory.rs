@@ -25,7 +25,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::clock::now_ms;
 use highwater_tests::node::TestNode;
-use highwater_tests::process::raise_open_files;
+use highwater_tests::process::{Process, raise_open_files};
 use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http, wait};
@@ -34,29 +34,39 @@ pub(crate) const LIMIT_BYTES: u64 = 256 << 20;
 /// Less than any node uses, even after its allocator has returned all free pages.
 pub(crate) const TOO_FEW_BYTES: u64 = 4 << 20;
 const PARTITIONS: i32 = 100;
-const WITHIN: Duration = Duration::from_secs(60);
+pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
 /// Starts a node that sees the files of such a cgroup, in both versions. Nothing enforces the limit.
 pub(crate) fn start() -> TestNode {
     start_with(&[])
 }
 
-fn start_with(settings: &[(&str, &str)]) -> TestNode {
-    let script = format!(
-        "mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && echo {LIMIT_BYTES} > memory.max && \
-         cp memory.max memory/memory.limit_in_bytes && exec \"$@\""
-    );
-    let wrapper = ["unshare", "--mount", "sh", "-c", &script, "sh"];
-    let node = TestNode::start_under(&wrapper, &[settings, &[("offsets.topic.num.partitions", "4")]].concat());
+pub(crate) fn start_with(settings: &[(&str, &str)]) -> TestNode {
+    let node = with_limit(|wrapper| {
+        TestNode::start_under(wrapper, &[settings, &[("offsets.topic.num.partitions", "4")]].concat())
+    });
     node.create_topic("t", PARTITIONS, &[]);
     node
 }
 
-/// Sets `memory.high` of a running node, and waits until it has noticed that.
+/// Calls `start` with the command that shows a node those files.
+pub(crate) fn with_limit<T>(start: impl FnOnce(&[&str]) -> T) -> T {
+    let script = format!(
+        "mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && echo {LIMIT_BYTES} > memory.max && \
+         cp memory.max memory/memory.limit_in_bytes && exec \"$@\""
+    );
+    start(&["unshare", "--mount", "sh", "-c", &script, "sh"])
+}
+
 pub(crate) fn set_limit(node: &TestNode, bytes: u64) {
-    let file = format!("/proc/{}/root/sys/fs/cgroup/memory.high", node.process.pid());
+    set_process_limit(&node.process, bytes);
+}
+
+/// Sets `memory.high` of a running node, and waits until it has noticed that.
+pub(crate) fn set_process_limit(process: &Process, bytes: u64) {
+    let file = format!("/proc/{}/root/sys/fs/cgroup/memory.high", process.pid());
     std::fs::write(file, bytes.to_string()).expect("writes");
-    let limit = || node.process.first_metric::<u64>("highwater_memory_limit_bytes ");
+    let limit = || process.first_metric::<u64>("highwater_memory_limit_bytes ");
     wait::until("the node has read its limit", WITHIN, || limit() == Some(bytes));
 }
 
@@ -66,13 +76,13 @@ fn used_bytes(node: &TestNode) -> u64 {
 
 /// The kernel would evict the pages of the program, of which a debug build has many.
 #[track_caller]
-fn check_peak(node: &TestNode) {
+pub(crate) fn check_peak(node: &TestNode) {
     let heap_bytes = node.process.peak() - node.process.resident_files();
     println!("the heap had at most {} MiB", heap_bytes >> 20);
     assert!(heap_bytes < LIMIT_BYTES / 16 * 15, "{heap_bytes} bytes");
 }
 
-fn health(node: &TestNode) -> String {
+pub(crate) fn health(node: &TestNode) -> String {
     node.run(&["cluster", "health"], "").all_text()
 }
 
@@ -210,7 +220,7 @@ fn connections_are_rejected_only_when_memory_is_short() {
     let _idle: Vec<Wire> = (0..300).map(|_| served(&node).expect("is served")).collect();
     set_limit(&node, TOO_FEW_BYTES);
     wait::until("new connections are rejected", WITHIN, || served(&node).is_none());
-    assert!(node.process.wait_for_log("MiB of memory; give it more", WITHIN).is_some());
+    assert!(node.process.wait_for_log("or give the node more memory", WITHIN).is_some());
     let health = health(&node);
     assert!(health.contains("so it rejects new connections and partitions"), "{health}");
 }
@@ -700,10 +710,13 @@ fn list_and_delete_acls(count: usize, name_bytes: usize) {
     };
     let deletion = DeleteAclsRequest { filters: vec![filter] };
     let mut delete = || wire.call(&deletion, 1).expect("answers").filter_results.remove(0);
-    assert_eq!(delete().error_code, ErrorCode::ThrottlingQuotaExceeded.number());
+    let part = delete();
+    assert_eq!(part.error_code, ErrorCode::ThrottlingQuotaExceeded.number());
+    assert!(!part.matching_acls.is_empty(), "each request makes progress, however full the node is");
 
     set_limit(&node, LIMIT_BYTES);
-    assert_eq!(delete().matching_acls.len(), count);
+    let rest = delete();
+    assert_eq!((rest.error_code, part.matching_acls.len() + rest.matching_acls.len()), (0, count));
 }
 
 /// Starts a node whose coordinator of the group `classic` is ready.

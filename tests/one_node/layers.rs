@@ -36,7 +36,8 @@ fn no_crate_has_a_circle() {
 
 #[test]
 fn folders_of_the_process_keep_their_order() {
-    let services = "base config events tls outgoing bucket security read queue feature_state shell prefix_limits";
+    let services =
+        "base config events tls outgoing bucket security read queue feature_state shell memory_users prefix_limits";
     check_order("broker/services/src", "crate", services);
     check_order("broker/features/src", "crate", "registry backup mirror record_schemas push");
     check_order("broker/kafka/src", "crate", "api server peer dead_letters");

@@ -64,6 +64,8 @@ pub struct Cluster {
     programs: Vec<PathBuf>,
     /// Further arguments of each node.
     arguments: Vec<Vec<String>>,
+    /// The command under which every node runs.
+    wrapper: Vec<String>,
     /// The nodes that `--nodes` of a node names, if not all.
     lists: BTreeMap<usize, Vec<usize>>,
     /// The nodes that are not added yet, or were removed.
@@ -113,6 +115,14 @@ impl Cluster {
         cluster
     }
 
+    /// Starts all nodes under a command that ends by executing its arguments.
+    pub fn start_under(wrapper: &[&str], setup: Setup) -> Self {
+        let mut cluster = Self::prepare(setup);
+        cluster.wrapper = wrapper.iter().map(|word| (*word).to_owned()).collect();
+        cluster.start_missing();
+        cluster
+    }
+
     /// Picks addresses and directories, and starts nothing yet.
     pub fn prepare(setup: Setup) -> Self {
         let network = setup.has_network.then(|| Network::new(setup.nodes));
@@ -127,6 +137,7 @@ impl Cluster {
             setup,
             programs: vec![binary(); setup.nodes],
             arguments: vec![Vec::new(); setup.nodes],
+            wrapper: Vec::new(),
             lists: BTreeMap::new(),
             left_out: Vec::new(),
             operator: None,
@@ -239,7 +250,7 @@ impl Cluster {
         arguments.extend(process::defines(scaled(FEW_COORDINATORS, &[])));
         arguments.extend(process::defines(self.setup.settings));
         arguments.extend(self.arguments[node].clone());
-        let enter = self.network.iter().flat_map(|network| network.enter(node));
+        let enter = self.network.iter().flat_map(|network| network.enter(node)).chain(self.wrapper.clone());
         let wrapper: Vec<String> = enter.chain(ENDS_WITH_THE_TEST.iter().map(|word| (*word).to_owned())).collect();
         let wrapper: Vec<&str> = wrapper.iter().map(String::as_str).collect();
         Starting::begin_program(&self.programs[node], &wrapper, &arguments)

@@ -42,6 +42,10 @@ impl Machine for ControllerMachine {
         Some(self.image())
     }
 
+    fn working_bytes(&self, request: &Request) -> usize {
+        request.working_bytes(&self.image())
+    }
+
     fn view(&self) -> Arc<Image> {
         self.image()
     }

@@ -7,6 +7,7 @@ pub mod bucket;
 pub mod config;
 pub mod events;
 pub mod feature_state;
+pub mod memory_users;
 pub mod outgoing;
 pub mod prefix_limits;
 pub mod queue;

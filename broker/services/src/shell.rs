@@ -28,6 +28,7 @@ use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::lag_history::LagHistory;
 use crate::base::limits::{CONTROLLER_CHECK, IMAGE_CHECK};
+use crate::base::memory::LastBreakdown;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::base::turns::NamedTurns;
@@ -58,6 +59,7 @@ pub struct Shell {
     pub load: Mutex<VecDeque<LoadSample>>,
     pub lag_history: Mutex<LagHistory>,
     pub budget: Arc<Budget>,
+    pub memory_breakdown: LastBreakdown,
     pub admission: Arc<Admission>,
     pub reads: Arc<Reads>,
     pub buckets: Arc<Buckets>,
@@ -101,7 +103,7 @@ impl Shell {
     }
 
     /// Sends a request to the controller's leader, and retries while there is none. Completes once this node's image
-    /// includes the result.
+    /// includes the result. Fails with [`ReplicaError::NoMemory`] if the request does not fit into every node.
     pub fn ask_controller(
         self: &Arc<Self>,
         request: Request,
@@ -109,9 +111,12 @@ impl Shell {
         actions: &mut Actions,
     ) -> impl Future<Output = Result<Reply, ReplicaError>> + Send + use<> {
         let deadline = tokio::time::Instant::now() + within;
-        let mut reply = self.node.ask_controller(request.clone(), self.clock(), actions);
+        let clock = self.clock();
+        let reserved = self.node.reserve_for_controller(&request, clock.now);
+        let sent = reserved.map(|reserved| (reserved, self.node.ask_controller(request.clone(), clock, actions)));
         let shell = Arc::clone(self);
         async move {
+            let (_reserved, mut reply) = sent?;
             let answer = loop {
                 match reply.await {
                     Err(ReplicaError::NotLeader { .. }) if tokio::time::Instant::now() < deadline => {}

@@ -160,6 +160,7 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
         metrics,
         load: Default::default(),
         lag_history: Default::default(),
+        memory_breakdown: Default::default(),
         http_port: http_address.port(),
         is_unoptimized: cfg!(unoptimized),
         heavy,
@@ -348,6 +349,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.extend(highwater_features::tasks(shell).map(tokio::spawn));
     tasks.push(tokio::spawn(highwater_services::prefix_limits::watch(Arc::clone(shell))));
+    tasks.push(tokio::spawn(highwater_services::memory_users::log_shortages(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));

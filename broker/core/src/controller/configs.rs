@@ -29,6 +29,8 @@ use crate::rejection::Rejection;
 
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;
+/// A value up to this length needs no free memory. A setting may be what ends the shortage.
+const SMALL_VALUE_BYTES: usize = 256;
 /// Most groups with settings of their own. A group need not exist to get some.
 const MAX_CONFIGURED_GROUPS: usize = 100_000;
 /// Most subscriptions to client metrics.
@@ -66,6 +68,8 @@ enum Unnamed {
 struct Rooms {
     groups: Room,
     subscriptions: Room,
+    /// The memory that long values may still take.
+    free_bytes: usize,
 }
 
 impl Rooms {
@@ -75,11 +79,29 @@ impl Rooms {
         Self {
             groups: Room::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
             subscriptions: Room::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
+            free_bytes: usize::MAX,
         }
     }
 
     fn within_memory(self, free_bytes: usize) -> Self {
-        Self { groups: self.groups.within_memory(free_bytes), ..self }
+        Self { groups: self.groups.within_memory(free_bytes), free_bytes, ..self }
+    }
+
+    /// Takes the memory by which the long values of a resource grow.
+    fn take_value_bytes(&mut self, now: &Settings, after: &Settings) -> Result<(), Rejection> {
+        let mut added_bytes = 0;
+        for (name, value) in after.iter().filter(|(_, value)| value.len() > SMALL_VALUE_BYTES) {
+            added_bytes += value.len().saturating_sub(now.get(name).map_or(0, String::len));
+        }
+
+        let Some(left_bytes) = self.free_bytes.checked_sub(added_bytes) else {
+            let message = format!(
+                "a node lacks the memory for {added_bytes} more bytes of settings: see `highwater cluster health`"
+            );
+            return Err(Rejection::new(ErrorCode::PolicyViolation, message));
+        };
+        self.free_bytes = left_bytes;
+        Ok(())
     }
 
     /// Checks the settings that a resource gets in addition to those that it has `now`.
@@ -259,6 +281,7 @@ fn config_changes(
         }
     }
     check_existence(image, kind, update.resource)?;
+    rooms.take_value_bytes(now, &after)?;
     rooms.take(kind, update.resource, now, &after)?;
 
     let mut changes = Vec::new();

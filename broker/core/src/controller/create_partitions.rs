@@ -103,6 +103,7 @@ pub(super) fn with_new_partitions(
             let mut added = Vec::new();
             for assignment in assignments {
                 check_new_partition(image, &assignment.broker_ids, Some(replication_factor))?;
+                placement.check_memory(&assignment.broker_ids)?;
                 added.push(placement.new_partition_on(&assignment.broker_ids));
             }
             added

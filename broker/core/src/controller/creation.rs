@@ -317,6 +317,7 @@ fn assigned_partitions(
             let message = "partitions should be a consecutive 0-based integer sequence".to_owned();
             return Err(Rejection::new(ErrorCode::InvalidReplicaAssignment, message));
         }
+        placement.check_memory(brokers)?;
         partitions.push(placement.new_partition_on(brokers));
     }
     Ok(partitions)

@@ -13,6 +13,7 @@ mod deletion;
 pub mod features;
 mod fencing;
 pub mod findings;
+pub mod footprint;
 pub mod forward;
 pub mod holdings;
 pub mod image;
@@ -41,6 +42,7 @@ pub mod topics;
 mod tracked_map;
 mod unregistration;
 pub mod uptime;
+mod working_memory;
 
 use std::sync::Arc;
 
@@ -353,11 +355,11 @@ impl ControllerMachine {
             Request::IncrementalAlterConfigs(request, fixed) => {
                 configs::incremental_alter(image, &request, &fixed, free_bytes)
             }
-            Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request),
+            Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request, &self.free_memory),
             Request::UnregisterBroker(request) => unregistration::unregister(image, &request),
             Request::UpdateFeatures(request) => features::update(image, &request),
             Request::CreateAcls(request) => security::acls::create(image, &request, free_bytes),
-            Request::DeleteAcls(request) => security::acls::delete(image, &request),
+            Request::DeleteAcls(request) => security::acls::delete(image, &request, free_bytes),
             Request::AlterCredentials(edits) => security::credentials::alter(image, &edits, free_bytes),
             Request::AlterUserGroups(request) => security::user_groups::alter(image, &request, free_bytes),
             Request::StartLogin(login) => logins::start(image, login, earliest),
@@ -432,5 +434,6 @@ fn rejected(rejection: Rejection) -> Reply {
 /// Returns the error code and message of a response, with the message cut to its length limit.
 fn error_fields(Rejection { code, mut message }: Rejection) -> (i16, Option<String>) {
     message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
+    message.shrink_to_fit();
     (code.number(), Some(message))
 }

@@ -20,7 +20,7 @@ use super::topic_summary::ReplicaCounts;
 use crate::rejection::Rejection;
 
 /// Limit of new partitions per request.
-const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
+pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
 /// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
 #[derive(Default)]
@@ -40,12 +40,29 @@ pub struct FreeMemory {
     pub max_replicas: BTreeMap<i32, usize>,
 }
 
+impl FreeMemory {
+    /// Returns the nodes whose memory fits no further replica.
+    pub fn full_nodes(&self, image: &Image) -> Vec<i32> {
+        self.max_replicas.keys().copied().filter(|node_id| self.check_replicas(image, *node_id, 1).is_err()).collect()
+    }
+
+    /// Checks that the memory of a node fits `added` replicas beside those that the image assigns to it.
+    pub(super) fn check_replicas(&self, image: &Image, node_id: i32, added: usize) -> Result<(), Rejection> {
+        match self.max_replicas.get(&node_id) {
+            Some(max_replicas) if image.summary.counts(node_id).replicas + added > *max_replicas => {
+                Err(no_memory_for_replica(node_id))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 /// Chooses brokers for one partition after another, and counts what they get.
 ///
 /// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
 /// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader. Just before it comes an absent one, before that one with a full disk, and before
-/// that a drained one. A broker that is being removed gets none.
+/// and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or memory, and
+/// before that a drained one. A broker that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -61,6 +78,8 @@ struct BrokerLoad<'a> {
     is_absent: bool,
     is_full: bool,
     is_drained: bool,
+    /// How many replicas fit into its memory.
+    max_replicas: usize,
     of_topic: ReplicaCounts,
     of_all: ReplicaCounts,
 }
@@ -84,6 +103,7 @@ impl<'a> Placement<'a> {
                 is_absent: false,
                 is_full: false,
                 is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
+                max_replicas: usize::MAX,
                 of_topic: ReplicaCounts::default(),
                 of_all: image.summary.counts(broker.node_id),
             });
@@ -108,9 +128,11 @@ impl<'a> Placement<'a> {
 
     /// Lowers the limit of replicas to what fits into the fullest broker, if all brokers get the same number.
     pub(super) fn within_memory(mut self, memory: &FreeMemory) -> Self {
-        for broker in &self.brokers {
+        let broker_count = self.brokers.len();
+        for broker in &mut self.brokers {
             let Some(max_replicas) = memory.max_replicas.get(&broker.node_id) else { continue };
-            let fitting = max_replicas.saturating_sub(broker.of_all.replicas).saturating_mul(self.brokers.len());
+            broker.max_replicas = *max_replicas;
+            let fitting = max_replicas.saturating_sub(broker.of_all.replicas).saturating_mul(broker_count);
             if fitting < self.capacity.replicas {
                 self.capacity.replicas = fitting;
                 self.capacity.fullest_node = Some(broker.node_id);
@@ -177,6 +199,14 @@ impl<'a> Placement<'a> {
         Err(Rejection::new(ErrorCode::InvalidReplicationFactor, message))
     }
 
+    /// Checks that the brokers which a client has chosen for a new partition have the memory for it.
+    pub(super) fn check_memory(&self, nodes: &[i32]) -> Result<(), Rejection> {
+        match self.brokers.iter().find(|broker| broker.lacks_memory() && nodes.contains(&broker.node_id)) {
+            Some(broker) => Err(no_memory_for_replica(broker.node_id)),
+            None => Ok(()),
+        }
+    }
+
     /// Places a new partition.
     pub(super) fn new_partition(&mut self, replication_factor: usize) -> PartitionChange {
         let nodes = self.choose(Vec::new(), replication_factor);
@@ -221,7 +251,7 @@ impl<'a> Placement<'a> {
             let in_rack = racks.iter().filter(|rack| **rack == broker.rack).count();
             let leaders = if chosen.is_empty() { (broker.of_topic.leaders, broker.of_all.leaders) } else { (0, 0) };
             (
-                (broker.is_fenced, broker.is_absent, broker.is_full, broker.is_drained),
+                (broker.is_fenced, broker.is_absent, broker.is_full || broker.lacks_memory(), broker.is_drained),
                 in_rack,
                 leaders,
                 broker.of_topic.replicas,
@@ -252,6 +282,17 @@ impl<'a> Placement<'a> {
             }
         }
     }
+}
+
+impl BrokerLoad<'_> {
+    fn lacks_memory(&self) -> bool {
+        self.of_all.replicas >= self.max_replicas
+    }
+}
+
+fn no_memory_for_replica(node_id: i32) -> Rejection {
+    let message = format!("node {node_id} lacks the memory for more replicas: give it more, or choose another node");
+    Rejection::new(ErrorCode::PolicyViolation, message)
 }
 
 /// Returns a partition with these initial voters.

@@ -19,7 +19,7 @@ use uuid::Uuid;
 
 use super::change::{Change, Kind, TopicChange};
 use super::image::{Image, Partition, Topic};
-use super::placement::check_nodes;
+use super::placement::{FreeMemory, check_nodes};
 use super::{Reply, error_fields, prefix_limits};
 use crate::rejection::Rejection;
 
@@ -89,7 +89,12 @@ fn ongoing<'a>(topic: &Topic, partitions: impl Iterator<Item = &'a Partition>) -
 }
 
 /// Decides each partition separately. If a partition appears twice, the last one counts.
-pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest) -> (Vec<Change>, Reply) {
+pub(super) fn alter(
+    image: &Image,
+    request: &AlterPartitionReassignmentsRequest,
+    memory: &FreeMemory,
+) -> (Vec<Change>, Reply) {
+    let mut added_replicas = BTreeMap::new();
     let mut moved: BTreeMap<(Uuid, i32), Partition> = BTreeMap::new();
     let mut next_replica = image.next_replica;
     let mut responses = Vec::new();
@@ -104,8 +109,12 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
                     prefix_limits::check_replicas(image, &topic.name, nodes.len())?;
                 }
                 let may_resize = request.allow_replication_factor_change;
-                let partition = reassign(image, partition, requested, may_resize, &mut next_replica)?;
-                moved.insert((topic.id, index), partition);
+                let reassigned = reassign(image, partition, requested, may_resize, &mut next_replica)?;
+                // A move can always be cancelled.
+                if requested.replicas.is_some() {
+                    count_new_replicas(image, memory, [partition, &reassigned], &mut added_replicas)?;
+                }
+                moved.insert((topic.id, index), reassigned);
                 Ok(())
             });
             let (error_code, error_message) = match altered {
@@ -131,6 +140,24 @@ pub(super) fn alter(image: &Image, request: &AlterPartitionReassignmentsRequest)
         ..AlterPartitionReassignmentsResponse::default()
     };
     (changes, Reply::AlterPartitionReassignments(response))
+}
+
+/// Counts the replicas that a move adds to each node, unless one of those nodes lacks the memory.
+fn count_new_replicas(
+    image: &Image,
+    memory: &FreeMemory,
+    [before, after]: [&Partition; 2],
+    added_replicas: &mut BTreeMap<i32, usize>,
+) -> Result<(), Rejection> {
+    let receivers: Vec<i32> = after.nodes().filter(|node_id| before.replica_on(*node_id).is_none()).collect();
+    for node_id in &receivers {
+        let added = added_replicas.get(node_id).copied().unwrap_or(0);
+        memory.check_replicas(image, *node_id, added + 1)?;
+    }
+    for node_id in receivers {
+        *added_replicas.entry(node_id).or_default() += 1;
+    }
+    Ok(())
 }
 
 fn find_partition<'a>(image: &'a Image, name: &str, index: i32) -> Result<(&'a Topic, &'a Partition), Rejection> {

@@ -5,7 +5,7 @@ use highwater_protocol::error_code::ErrorCode;
 use crate::rejection::Rejection;
 
 /// The memory that an ACL takes on each node. Users, quotas and settings take less.
-const ITEM_BYTES: usize = 1280;
+pub(super) const ITEM_BYTES: usize = 1280;
 /// This part of each limit needs no free memory. A quota or an ACL may be what ends the shortage.
 const ALWAYS_ALLOWED_PART: usize = 100;
 

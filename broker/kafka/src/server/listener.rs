@@ -13,6 +13,7 @@ use highwater_services::base::counters::Metrics;
 use highwater_services::base::meters::BURST;
 use highwater_services::base::platform;
 use highwater_services::base::sockets::ClientSocket;
+use highwater_services::memory_users;
 use highwater_services::shell::{RemoteClient, Shell};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
@@ -101,7 +102,7 @@ impl NewConnection {
         let Self { stream, address, listener, entrance, shell, mut stopping } = self;
         let (admission, wait) = match admit(&shell, &stream, address) {
             Ok(admitted) => admitted,
-            Err(reason) => return report_rejection(address, &reason),
+            Err(reason) => return report_rejection(&shell, address, &reason),
         };
         let socket = shell.budget.socket(PortKind::Kafka).await;
         if admission.is_err() {
@@ -123,7 +124,7 @@ impl NewConnection {
                 let (slot, first_bytes) = match slot {
                     Ok(slot) => (slot, BytesMut::new()),
                     Err(reason) => admit_operator(&shell, &mut stream).await.or_else(|| {
-                        report_rejection(address, &reason);
+                        report_rejection(&shell, address, &reason);
                         None
                     })?,
                 };
@@ -166,7 +167,8 @@ async fn admit_operator(shell: &Shell, stream: &mut Transport) -> Option<(Connec
     Some((ConnectionSlot::new(shell, claim), first_bytes))
 }
 
-fn report_rejection(client: SocketAddr, reason: &ConnectionLimit) {
+fn report_rejection(shell: &Shell, client: SocketAddr, limit: &ConnectionLimit) {
+    let reason = memory_users::rejection(shell, limit);
     tracing::warn!(%client, %reason, "too many connections; closed a new one");
 }
 

@@ -10,8 +10,10 @@ use highwater_core::controller::FreeMemory;
 use highwater_core::delayed_budget::DelayedBudget;
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
+use highwater_protocol::records::memory::{ReservedMemory, UNRESERVED_BYTES, reserve};
 use parking_lot::{Mutex, RwLock};
 
+use crate::error::ReplicaError;
 use crate::limits::{REPLICA_BYTES, STATE_MEMORY_LOG_MS};
 use crate::peer::reports::MemoryReport;
 
@@ -119,8 +121,38 @@ impl StateMemory {
         room
     }
 
+    /// Reserves the working memory of a request on this node, if the peers that get its entry have as much free.
+    pub(crate) fn reserve_for_request(
+        &self,
+        bytes: usize,
+        own_id: i32,
+        gets_entry: impl Fn(i32) -> bool,
+        now: Monotonic,
+    ) -> Result<ReservedMemory, ReplicaError> {
+        if bytes <= UNRESERVED_BYTES {
+            return Ok(ReservedMemory::default());
+        }
+
+        let short_node = match reserve(bytes) {
+            Ok(reserved) => match self.peer_without_room(bytes, gets_entry) {
+                Some(node_id) => node_id,
+                None => return Ok(reserved),
+            },
+            Err(_) => own_id,
+        };
+        if self.may_log_rejection(now) {
+            tracing::warn!(
+                node = short_node,
+                needed_bytes = bytes,
+                "a node lacks the memory to store many changes at once, or the members of a large group; give it more \
+                 memory, or send smaller requests"
+            );
+        }
+        Err(ReplicaError::NoMemory)
+    }
+
     /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
-    pub(crate) fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
+    fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
         let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
         for (node_id, report) in self.peers.read().iter() {
             let Some(free_bytes) = report.free_bytes else { continue };
@@ -133,7 +165,7 @@ impl StateMemory {
     }
 
     /// Whether the log may report a rejected request now. Clients repeat those many times.
-    pub(crate) fn may_log_rejection(&self, now: Monotonic) -> bool {
+    fn may_log_rejection(&self, now: Monotonic) -> bool {
         let mut next = self.next_rejection_warning.lock();
         if now < *next {
             return false;
@@ -207,7 +239,7 @@ impl StateMemory {
         self.totals.iter().map(|total| total.bytes.load(Ordering::Relaxed)).sum()
     }
 
-    fn replicas(&self) -> usize {
+    pub(crate) fn replicas(&self) -> usize {
         self.totals.iter().map(|total| total.replicas.load(Ordering::Relaxed)).sum()
     }
 

@@ -1,10 +1,13 @@
 //! Acts when the memory for the state of machines is short.
 
+use highwater_core::controller::Request;
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
+use highwater_protocol::records::memory::ReservedMemory;
 
 use crate::base::outbox::Outbox;
 use crate::cluster::state_memory::StateUse;
+use crate::error::ReplicaError;
 use crate::limits::{MISSING_MEMORY_NAMED_MS, STATE_MEMORY_LOG_MS};
 use crate::node::Node;
 
@@ -25,6 +28,22 @@ impl Node {
     /// Returns the memory that a kind of state takes on this node.
     pub fn state_use(&self, kind: StateKind) -> StateUse {
         self.context.memory.use_of(kind)
+    }
+
+    /// Returns the number of replicas on this node, without that of the controller.
+    pub fn replica_count(&self) -> usize {
+        self.context.memory.replicas()
+    }
+
+    /// Checks that every node has the working memory for a request to the controller, and reserves it for the reply.
+    ///
+    /// The leader checks again, but only after it has received and decoded the request.
+    pub fn reserve_for_controller(&self, request: &Request, now: Monotonic) -> Result<ReservedMemory, ReplicaError> {
+        let bytes = request.working_bytes(&self.image());
+        let reserved = self.context.memory.reserve_for_request(bytes, self.identity.node_id, |_| true, now)?;
+        // The leader makes its own reservation, and this node would need the memory twice.
+        let is_leader = self.controller().serving().is_some();
+        Ok(if is_leader { ReservedMemory::default() } else { reserved })
     }
 
     /// Notes that this node has given up a message of another node, for which it lacked this much memory.

@@ -159,6 +159,7 @@ impl Node {
             voters: if is_done { chosen.into_iter().collect() } else { Vec::new() },
             silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),
             absent: self.absent_nodes(),
+            without_memory: self.context.memory.free_memory(self.identity.node_id).full_nodes(image),
         });
         if work.idle_with.as_ref() != Some(&operation) {
             if operation.check(image) == Ok(true) {

@@ -3,7 +3,7 @@
 use highwater_core::machine::Machine;
 use highwater_core::memory::MemoryRoom;
 use highwater_protocol::ids::Monotonic;
-use highwater_protocol::records::memory::{ReservedMemory, UNRESERVED_BYTES, reserve};
+use highwater_protocol::records::memory::ReservedMemory;
 
 use crate::base::ids::node_of;
 use crate::error::ReplicaError;
@@ -18,27 +18,8 @@ impl<M: Machine> Replica<M> {
         now: Monotonic,
     ) -> Result<ReservedMemory, ReplicaError> {
         let bytes = inner.machine.working_bytes(request);
-        if bytes <= UNRESERVED_BYTES {
-            return Ok(ReservedMemory::default());
-        }
-
-        let memory = &self.context().memory;
-        let short_node = match reserve(bytes) {
-            Ok(reserved) => match memory.peer_without_room(bytes, |node_id| inner.has_replica_on(node_id)) {
-                Some(node_id) => node_id,
-                None => return Ok(reserved),
-            },
-            Err(_) => node_of(self.raft_id()),
-        };
-        if memory.may_log_rejection(now) {
-            tracing::warn!(
-                replica = %self.key(),
-                node = short_node,
-                needed_bytes = bytes,
-                "a node lacks the memory to store the members of a large group, so they have to wait; give it more memory"
-            );
-        }
-        Err(ReplicaError::NoMemory)
+        let has_replica = |node_id| inner.has_replica_on(node_id);
+        self.context().memory.reserve_for_request(bytes, node_of(self.raft_id()), has_replica, now)
     }
 }
 

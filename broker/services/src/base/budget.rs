@@ -85,7 +85,7 @@ pub struct CountLimit {
 pub enum ConnectionLimit {
     #[error("{0} are open, the limit set by max.connections")]
     Total(usize),
-    #[error("{open} are open, and the node uses {} of its {} MiB of memory; give it more", .used.used_bytes >> 20, .used.limit_bytes >> 20)]
+    #[error("{open} are open, and the node uses {} of its {} MiB of memory", .used.used_bytes >> 20, .used.limit_bytes >> 20)]
     Memory { open: usize, used: memory::MemoryUse },
     #[error("{0} are open from this address, the limit set by max.connections.per.ip")]
     PerAddress(usize),

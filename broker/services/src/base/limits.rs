@@ -38,6 +38,10 @@ pub(crate) const LIMIT_CHECK: Duration = Duration::from_secs(1);
 /// How often a large job checks whether its memory is free, and for how long health reports one that did not fit.
 pub(crate) const RESERVATION_CHECK: Duration = Duration::from_millis(50);
 pub(crate) const REFUSAL_WARNING: Duration = Duration::from_secs(300);
+/// How often a request that collects a large response measures the heap. It can add only a few MiB in that time.
+pub(crate) const GROWTH_CHECK: Duration = Duration::from_millis(1);
+/// For how long an estimate of what uses the memory serves for rejected clients.
+pub(crate) const BREAKDOWN_AGE: Duration = Duration::from_secs(1);
 /// An inode and its directory entry. The kernel lists them as reclaimable, but keeps them while they are in use.
 pub(crate) const INODE_BYTES: usize = 1280;
 /// The other kernel memory of a socket without its buffers, where no cgroup reports it.

@@ -89,6 +89,11 @@ impl Sessions {
         self.0.read().sessions.len()
     }
 
+    /// Returns the memory of all sessions.
+    pub fn bytes(&self) -> usize {
+        self.0.read().held_bytes()
+    }
+
     /// Ends the sessions for which there is no memory any more.
     pub fn fit_to_memory(&self) {
         self.0.write().make_room(0, 0);

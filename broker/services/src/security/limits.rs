@@ -21,8 +21,12 @@ pub(super) const KNOWN_PASSWORDS: usize = 10_000;
 pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);
 /// Events of the last minute that the audit log tells apart.
 pub(super) const AUDIT_EVENTS: usize = 10_000;
-/// Lines that wait while the output of the audit log is slow.
+/// Lines that wait while the output of the audit log is slow. Without free memory, the limit is [`AUDIT_EVENTS`].
 pub(super) const AUDIT_LINES: usize = 100_000;
+/// The usual memory of such a line.
+pub(super) const AUDIT_LINE_BYTES: usize = 1024;
+/// Lines that go to the file of the audit log in one write.
+pub(super) const AUDIT_LINES_PER_WRITE: usize = 1000;
 /// Series of commits without a member that a node tells apart, the pause that ends one, and how many of its commits are reported.
 pub(super) const COMMIT_SERIES: usize = 50_000;
 pub(super) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);

@@ -16,6 +16,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::budget::{ConnectionLimit, PortKind};
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::Party;
+use highwater_services::memory_users;
 use tokio::time::Instant;
 
 use super::activity::HttpExchange;
@@ -142,7 +143,8 @@ async fn count_answer(
     response
 }
 
-fn reject(port: &Port, reason: &ConnectionLimit) -> Response {
+fn reject(port: &Port, limit: &ConnectionLimit) -> Response {
+    let reason = port.started.get().map_or_else(|| limit.to_string(), |shell| memory_users::rejection(shell, limit));
     let mut reported = port.rejection_reported.lock();
     if reported.is_none_or(|at| at.elapsed() >= REJECTION_INTERVAL) {
         *reported = Some(Instant::now());

@@ -28,6 +28,7 @@ use highwater_services::base::memory;
 use highwater_services::base::page::Page;
 use highwater_services::base::sharing::{Party, Pool};
 use highwater_services::events::output::STDERR;
+use highwater_services::memory_users;
 use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::task::JoinError;
@@ -149,6 +150,12 @@ fn write_memory(page: &mut Page, shell: &Shell) {
         );
         let help = "Memory that counts against the limit and that the kernel cannot reclaim, including socket buffers.";
         page.gauge("highwater_memory_used_bytes", help, container.used_bytes);
+
+        let breakdown = memory_users::breakdown(shell);
+        let parts: Vec<_> =
+            breakdown.parts().map(|(user, bytes)| (format!("kind=\"{}\"", user.name()), bytes)).collect();
+        let help = "Estimated part of the used memory, by what uses it.";
+        page.each("highwater_memory_part_bytes", help, &parts, |bytes| i64::try_from(*bytes).ok());
     }
 }
 

@@ -104,6 +104,9 @@ pub struct Observation {
     /// Those, and the nodes that have announced their stop.
     #[prost(int32, repeated, tag = "3")]
     pub absent: Vec<i32>,
+    /// The nodes whose memory fits no further replica.
+    #[prost(int32, repeated, tag = "4")]
+    pub without_memory: Vec<i32>,
 }
 
 impl Operation {
@@ -142,7 +145,7 @@ impl Operation {
             Self::Continue(seen) => {
                 // Each step starts from the image as it is, so a removal waits for a round without other changes.
                 let voters = voters::changes(image);
-                let mut rest = moves::next(image, &seen.absent);
+                let mut rest = moves::next(image, &[&seen.absent[..], &seen.without_memory].concat());
                 if voters.is_empty() && rest.is_empty() {
                     rest = nodes::continue_removals(image, seen);
                 }

@@ -151,8 +151,8 @@ pub(super) fn cancel(image: &Image) -> Vec<Change> {
     changes
 }
 
-/// Drops the moves that have ended, and starts as many as may run. A move to an absent node waits.
-pub(super) fn next(image: &Image, absent: &[i32]) -> Vec<Change> {
+/// Drops the moves that have ended, and starts as many as may run. A move to an unavailable node waits.
+pub(super) fn next(image: &Image, unavailable: &[i32]) -> Vec<Change> {
     let mut changes = Vec::new();
     let mut waiting = Vec::new();
     let mut running = RunningMoves::default();
@@ -162,7 +162,7 @@ pub(super) fn next(image: &Image, absent: &[i32]) -> Vec<Change> {
             // It cannot finish now, so it neither starts nor takes a place from the moves that can.
             _ if planned.missing_node(image, |_| true).is_some() => {}
             MoveProgress::Running(_) => running.add(planned),
-            MoveProgress::Waiting(_) if planned.receivers().any(|node_id| absent.contains(&node_id)) => {}
+            MoveProgress::Waiting(_) if planned.receivers().any(|node_id| unavailable.contains(&node_id)) => {}
             MoveProgress::Waiting(partition) => waiting.push((planned, partition)),
         }
     }

@@ -15,10 +15,12 @@ use highwater_protocol::message::create_acls_response::AclCreationResult;
 use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use highwater_protocol::message::{CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse};
+use highwater_protocol::records::memory::UNRESERVED_BYTES;
 use highwater_protocol::user_group::{GROUP, TokenGroups};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
+use super::super::footprint::MAP_ENTRY_BYTES;
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Reply, error_fields};
@@ -28,6 +30,12 @@ use crate::rejection::Rejection;
 
 /// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
 const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
+
+/// The working memory of deleting a rule, for its change, the entry and the reply, and how often these hold its names.
+const DELETION_BYTES: usize = 768;
+const DELETION_COPIES: usize = 5;
+/// The most working memory of one deletion. Its entry and its reply have to fit into a frame between nodes.
+const MAX_DELETION_BYTES: usize = 256 << 20;
 
 /// What a rule says about its resource and its principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -229,6 +237,20 @@ impl Acls {
     /// Returns all rules, in order.
     pub fn iter(&self) -> impl Iterator<Item = Acl> {
         self.patterns().flat_map(|pattern| pattern.rules(None))
+    }
+
+    /// Estimates the memory of all rules. Rules share the names of their resource and their principal.
+    pub(in super::super) fn estimated_bytes(&self) -> usize {
+        let mut bytes = self.by_principal.keys().map(|principal| MAP_ENTRY_BYTES + principal.len()).sum();
+        for pattern in self.patterns() {
+            bytes += MAP_ENTRY_BYTES + pattern.name.len();
+            for (principal, entries) in pattern.entries {
+                // The pattern is also in the index of its principal.
+                bytes += 2 * MAP_ENTRY_BYTES + principal.len() + pattern.name.len();
+                bytes += entries.size() * MAP_ENTRY_BYTES;
+            }
+        }
+        bytes
     }
 
     /// Returns the rules that a filter finds, in order. Reads all patterns only if it names neither resource nor principal.
@@ -451,19 +473,41 @@ pub(in super::super) fn restore(image: &Image, saved: &AclChange) -> Result<Vec<
 }
 
 /// DeleteAcls: removes what each filter finds.
-pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (Vec<Change>, Reply) {
+///
+/// If that does not fit into `free_bytes`, it removes a part, and each filter gets THROTTLING_QUOTA_EXCEEDED beside the
+/// rules that are gone. Repeating the request removes all of them in the end, however full a node is.
+pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
+    let acls = &image.security.acls;
+    let filters: Vec<_> = deletion_filters(image, request).collect();
+    let found = || filters.iter().flatten().flat_map(|filter| acls.find(filter));
+    let mut left_bytes = free_bytes.clamp(UNRESERVED_BYTES, MAX_DELETION_BYTES);
+    let fits = found().try_fold(left_bytes, |left, acl| left.checked_sub(rule_deletion_bytes(&acl))).is_some();
+    // Without its DENY, an ALLOW that is still waiting for its turn would let a client in.
+    let keeps_denials = !fits && found().any(|acl| acl.permission == Permission::Allow);
+
     let mut removed: BTreeSet<Acl> = BTreeSet::new();
     let mut filter_results = Vec::new();
-    for filter in deletion_filters(image, request) {
+    for filter in &filters {
         let mut result = DeleteAclsFilterResult { error_message: None, ..DeleteAclsFilterResult::default() };
-        match filter {
-            Ok(filter) => {
-                for acl in image.security.acls.find(&filter) {
-                    result.matching_acls.push(matching(&acl));
-                    removed.insert(acl);
-                }
+        let filter = match filter {
+            Ok(filter) => filter,
+            Err(rejection) => {
+                (result.error_code, result.error_message) = error_fields(rejection.clone());
+                filter_results.push(result);
+                continue;
             }
-            Err(rejection) => (result.error_code, result.error_message) = error_fields(rejection),
+        };
+
+        for acl in acls.find(filter).filter(|acl| !keeps_denials || acl.permission == Permission::Allow) {
+            let Some(left) = left_bytes.checked_sub(rule_deletion_bytes(&acl)) else { break };
+            left_bytes = left;
+            result.matching_acls.push(matching(&acl));
+            removed.insert(acl);
+        }
+        if !fits {
+            let message = "only a part of the ACLs was deleted, because a node is short of memory: repeat the request";
+            result.error_code = ErrorCode::ThrottlingQuotaExceeded.number();
+            result.error_message = Some(message.to_owned());
         }
         filter_results.push(result);
     }
@@ -472,11 +516,21 @@ pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (V
     (changes, Reply::DeleteAcls(DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() }))
 }
 
+/// Returns the working memory of deleting all that a request finds at once.
+pub(in super::super) fn deletion_bytes(image: &Image, request: &DeleteAclsRequest) -> usize {
+    let mut bytes = 0;
+    for filter in deletion_filters(image, request).flatten() {
+        bytes += image.security.acls.find(&filter).map(|acl| rule_deletion_bytes(&acl)).sum::<usize>();
+    }
+    bytes
+}
+
+fn rule_deletion_bytes(acl: &Acl) -> usize {
+    DELETION_BYTES + DELETION_COPIES * (acl.resource_name.len() + acl.principal.len())
+}
+
 /// Returns each filter of a DeleteAcls request, or why it is rejected.
-pub fn deletion_filters(
-    image: &Image,
-    request: &DeleteAclsRequest,
-) -> impl Iterator<Item = Result<AclFilter, Rejection>> {
+fn deletion_filters(image: &Image, request: &DeleteAclsRequest) -> impl Iterator<Item = Result<AclFilter, Rejection>> {
     let acls = &image.security.acls;
     let mut rules_read = 0;
     request.filters.iter().map(move |filter| {

@@ -1,6 +1,7 @@
 //! Limits of what clients can pile up in the controller. There were none.
 
 use highwater_core::controller::FreeMemory;
+use highwater_protocol::acl::Permission;
 use highwater_protocol::capacity::{MAX_ACLS, MAX_IMPORTED_USERS, MAX_QUOTAS, MAX_USERS, NAME_BYTES};
 
 use super::TestController;
@@ -95,4 +96,58 @@ fn the_limits_of_rules_and_users_follow_the_memory() {
         let answer = bench.run_for_each(create, new, limit..limit + 5);
         assert_eq!(answer.matches("the limit is").count(), 2, "{answer}");
     }
+}
+
+/// Replicas that a client or a plan put on one node were not checked against its memory.
+#[test]
+fn a_full_node_gets_no_replicas_in_any_way() {
+    let mut bench = TestController::new();
+    for line in ["register 1", "create t partitions=4 replicas=1", "register 2"] {
+        bench.run(&Command::parse(line));
+    }
+    bench.machine.set_free_memory(FreeMemory { max_replicas: [(1, 100), (2, 1)].into(), ..FreeMemory::default() });
+    let mut run = |line| bench.run(&Command::parse(line));
+
+    for line in ["create a at=0:2 at=1:2", "create-partitions t count=6 at=2 at=2", "reassign t 0=2 1=2"] {
+        let answer = run(line);
+        assert_eq!(answer.matches("node 2 lacks the memory for more replicas").count(), 1, "{line}: {answer}");
+    }
+    assert!(!run("reassign t 0=cancel").contains("memory"));
+
+    run("balance");
+    run("continue without-memory=2");
+    assert!(!run("moves").contains("started"));
+    run("continue");
+    assert!(run("moves").contains("started"));
+}
+
+/// One entry removed all ACLs that a filter found, however little memory a node had for it.
+#[test]
+fn acls_are_deleted_in_parts_that_fit_and_denials_go_last() {
+    let mut bench = TestController::large();
+    let name = "n".repeat(1000);
+    bench.run_for_each("acl", &format!("deny User:a read topic:a#{name}"), 0..100);
+    bench.run_for_each("acl", &format!("allow User:a read topic:b#{name}"), 0..1500);
+    bench.machine.set_free_memory(FreeMemory { least_bytes: Some(0), ..FreeMemory::default() });
+
+    let mut left = Vec::new();
+    while bench.run(&Command::parse("delete-acls all")).contains("repeat the request") {
+        let image = bench.image();
+        let count = |permission| image.security.acls.iter().filter(|acl| acl.permission == permission).count();
+        left.push((count(Permission::Allow), count(Permission::Deny)));
+    }
+    assert!(matches!(left[..], [(700..800, 100), (1..100, 100)]), "{left:?}");
+    assert!(bench.image().security.acls.is_empty());
+}
+
+/// Settings with long values could fill a node, because only their number was limited.
+#[test]
+fn long_settings_need_free_memory() {
+    let mut bench = TestController::large();
+    bench.machine.set_free_memory(FreeMemory { least_bytes: Some(1000), ..FreeMemory::default() });
+    let mut is_stored = |length| {
+        let line = format!("incremental-alter broker:1 set:unknown={}", "v".repeat(length));
+        !bench.run(&Command::parse(&line)).contains("lacks the memory")
+    };
+    assert_eq!([is_stored(1001), is_stored(1000), is_stored(2000), is_stored(10)], [false, true, true, true]);
 }

@@ -38,6 +38,7 @@ pub(super) fn run(bench: &mut TestController, command: &Command<'_>) -> Option<S
             voters: command.value("voters").map_or_else(|| image.controller_voters().into_iter().collect(), numbers),
             silent: command.value("silent").map(numbers).unwrap_or_default(),
             absent: command.value("absent").map(numbers).unwrap_or_default(),
+            without_memory: command.value("without-memory").map(numbers).unwrap_or_default(),
         }),
         "finish-moves" => return Some(format!("{} rounds\n", finish_moves(bench))),
         "nodes" => return Some(nodes_text(&image)),

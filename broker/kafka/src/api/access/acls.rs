@@ -1,8 +1,11 @@
 //! ACLs: DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31). The controller decides about changes.
 
-use highwater_core::controller::security::acls::{deletion_filters, parse_filter};
+use std::sync::Arc;
+
+use highwater_core::controller::security::acls::parse_filter;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
+use highwater_node::ReplicaError;
 use highwater_protocol::acl::Permission;
 use highwater_protocol::acl::{Acl, Operation};
 use highwater_protocol::error_code::ErrorCode;
@@ -17,35 +20,18 @@ use highwater_protocol::records::memory::{self, ReservedMemory};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::{Resource, acl_resource};
+use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::unconfirmed;
+use crate::api::request::errors::{reserve_list, unconfirmed};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-/// The working memory that a request needs for each ACL that it finds.
-#[derive(Clone, Copy)]
-struct AclCost {
-    fixed_bytes: usize,
-    copies_of_names: usize,
-}
-
-/// The response, before and after it is encoded.
-const LISTING: AclCost = AclCost { fixed_bytes: 192, copies_of_names: 3 };
-/// The same, and the controller's entry and the audit log.
-const DELETION: AclCost = AclCost { fixed_bytes: 768, copies_of_names: 5 };
-
-impl AclCost {
-    fn of(self, acls: impl Iterator<Item = Acl>) -> usize {
-        acls.map(|acl| self.fixed_bytes + self.copies_of_names * (acl.resource_name.len() + acl.principal.len())).sum()
-    }
-}
-
-fn reserve(bytes: usize) -> Result<ReservedMemory, Rejection> {
-    memory::reserve(bytes).map_err(|error| {
-        let message = format!("too many ACLs for one request: filter them by resource or principal ({error})");
-        Rejection::new(ErrorCode::ThrottlingQuotaExceeded, message)
-    })
+/// Returns the memory of an ACL in a response, before and after that is encoded.
+fn listed_bytes(resource_name: &str, principal: &str) -> usize {
+    const FIXED_BYTES: usize = 192;
+    const COPIES: usize = 3;
+    FIXED_BYTES + COPIES * (resource_name.len() + principal.len())
 }
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
@@ -73,7 +59,8 @@ fn describe_acls(
     let filter = parse_filter(numbers, names.map(Option::as_ref))?;
     let image = context.shell.image();
     let acls = &image.security.acls;
-    let reserved = reserve(LISTING.of(acls.find(&filter)))?;
+    let bytes = acls.find(&filter).map(|acl| listed_bytes(&acl.resource_name, &acl.principal)).sum();
+    let reserved = reserve_list(bytes, "too many ACLs for one request: filter them by resource or principal")?;
 
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     // All ACLs of a resource follow each other.
@@ -119,25 +106,59 @@ fn create_failed(count: usize, Rejection { code, message }: Rejection) -> Create
 
 pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actions: &mut Actions) -> Answer {
     let count = request.filters.len();
-    let reserved = match admit_deletion(context, &request) {
-        Ok(reserved) => reserved,
-        Err(failure) => return context.respond(&delete_failed(count, failure)),
-    };
-    let reply = context.shell.ask_controller(Request::DeleteAcls(request), CONTROLLER_WAIT, actions);
-    context.respond_later(async move {
-        let _reserved = reserved;
-        match reply.await {
-            Ok(Reply::DeleteAcls(response)) => response,
-            other => delete_failed(count, unconfirmed(other)),
-        }
+    if let Err(failure) = check(context, Operation::Alter) {
+        return context.respond(&delete_failed(count, failure));
+    }
+
+    let shell = Arc::clone(&context.shell);
+    let first_reply = shell.ask_controller(Request::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions);
+    // A later part must not delete what the connection's next request creates.
+    context.respond_exclusively(async move {
+        let response = deletion_response(count, first_reply.await);
+        delete_remaining(&shell, request, response).await
     })
 }
 
-fn admit_deletion(context: &RequestContext, request: &DeleteAclsRequest) -> Result<ReservedMemory, Rejection> {
-    check(context, Operation::Alter)?;
-    let image = context.shell.image();
-    let filters = deletion_filters(&image, request).flatten();
-    reserve(filters.map(|filter| DELETION.of(image.security.acls.find(&filter))).sum())
+/// Repeats a deletion that the controller makes in parts, for as long as this node can list all that was deleted.
+async fn delete_remaining(
+    shell: &Arc<Shell>,
+    request: DeleteAclsRequest,
+    mut response: DeleteAclsResponse,
+) -> DeleteAclsResponse {
+    let mut part_bytes = deleted_bytes(&response);
+    let mut all_bytes = part_bytes;
+    // The next part may be as large as the last.
+    while is_partial(&response) && part_bytes > 0 && memory::reserve(all_bytes + part_bytes).is_ok() {
+        let mut actions = Actions::default();
+        let reply = shell.ask_controller(Request::DeleteAcls(request.clone()), CONTROLLER_WAIT, &mut actions);
+        actions.run(&shell.notifiers);
+
+        let part = deletion_response(request.filters.len(), reply.await);
+        part_bytes = deleted_bytes(&part);
+        all_bytes += part_bytes;
+        for (result, of_part) in response.filter_results.iter_mut().zip(part.filter_results) {
+            result.error_code = of_part.error_code;
+            result.error_message = of_part.error_message;
+            result.matching_acls.extend(of_part.matching_acls);
+        }
+    }
+    response
+}
+
+fn is_partial(response: &DeleteAclsResponse) -> bool {
+    response.filter_results.iter().any(|result| result.error_code == ErrorCode::ThrottlingQuotaExceeded.number())
+}
+
+fn deleted_bytes(response: &DeleteAclsResponse) -> usize {
+    let deleted = response.filter_results.iter().flat_map(|result| &result.matching_acls);
+    deleted.map(|acl| listed_bytes(&acl.resource_name, &acl.principal)).sum()
+}
+
+fn deletion_response(count: usize, reply: Result<Reply, ReplicaError>) -> DeleteAclsResponse {
+    match reply {
+        Ok(Reply::DeleteAcls(response)) => response,
+        other => delete_failed(count, unconfirmed(other)),
+    }
 }
 
 fn delete_failed(count: usize, Rejection { code, message }: Rejection) -> DeleteAclsResponse {
@@ -159,7 +180,7 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection
 }
 
 impl ChangeRequest for CreateAclsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let mut changes = Vec::new();
         for (position, creation) in self.creations.iter().enumerate() {
             let detail = rule(creation.permission_type, creation.operation, &creation.principal, &creation.host);
@@ -173,16 +194,17 @@ impl ChangeRequest for CreateAclsRequest {
 }
 
 impl ChangeRequest for DeleteAclsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let Some(response) = response else { return vec![change("cluster", "delete ACLs", None)] };
-        let failed = response.filter_results.iter().filter(|result| result.error_code != 0);
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
+        let unknown = if response.is_none() { Some(change("cluster", "delete ACLs", None)) } else { None };
+        let results = response.map_or(&[][..], |response| &response.filter_results);
+        let failed = results.iter().filter(|result| result.error_code != 0);
         let failed = failed.map(|result| change("cluster", "delete ACLs", Some(result.error_code)));
-        let deleted = response.filter_results.iter().flat_map(|result| &result.matching_acls).map(|acl| {
+        let deleted = results.iter().flat_map(|result| &result.matching_acls).map(|acl| {
             let rule = rule(acl.permission_type, acl.operation, &acl.principal, &acl.host);
             let resource = acl_resource(acl.resource_type, acl.pattern_type, &acl.resource_name);
             change(resource, format!("delete {rule}"), Some(acl.error_code))
         });
-        failed.chain(deleted).collect()
+        unknown.into_iter().chain(failed).chain(deleted)
     }
 }
 

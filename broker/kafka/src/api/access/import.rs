@@ -36,7 +36,7 @@ fn failed(code: ErrorCode, message: String) -> ImportUsersResponse {
 }
 
 impl ChangeRequest for ImportUsersRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

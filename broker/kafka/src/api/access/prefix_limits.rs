@@ -97,7 +97,7 @@ fn failed(code: ErrorCode, message: String) -> AlterLimitsResponse {
 }
 
 impl ChangeRequest for AlterLimitsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

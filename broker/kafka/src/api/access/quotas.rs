@@ -20,7 +20,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::{controller_code, reserve_list};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -32,13 +32,30 @@ enum NameFilter {
 }
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeClientQuotasRequest, _: &mut Actions) -> Answer {
-    let described = check(context, Operation::DescribeConfigs).and_then(|()| {
-        let filter = parse_filter(&request.components)?;
-        let image = context.shell.image();
-        let found = image.security.quotas.iter().filter(|(entity, _)| fits(&filter, request.strict, entity));
-        Ok(found.map(|(entity, values)| entry(entity, values)).collect())
-    });
-    context.respond(&match described {
+    context.respond_broad(move |context| describe_response(find_quotas(context, &request)))
+}
+
+fn find_quotas(context: &RequestContext, request: &DescribeClientQuotasRequest) -> Result<Vec<EntryData>, Rejection> {
+    check(context, Operation::DescribeConfigs)?;
+    let filter = parse_filter(&request.components)?;
+    let image = context.shell.image();
+    let found = || image.security.quotas.iter().filter(|(entity, _)| fits(&filter, request.strict, entity));
+
+    let bytes = found().map(|(entity, _)| listed_bytes(entity)).sum();
+    let _reserved = reserve_list(bytes, "too many quotas for one request: filter them by user or client id")?;
+    Ok(found().map(|(entity, values)| entry(entity, values)).collect())
+}
+
+/// Returns the memory of an entity and its values in a response, before and after that is encoded.
+fn listed_bytes(entity: &Entity) -> usize {
+    const FIXED_BYTES: usize = 640;
+    const COPIES: usize = 3;
+    let names = entity.parts().filter_map(|(_, name)| name.as_option());
+    FIXED_BYTES + COPIES * names.map(|name| name.len()).sum::<usize>()
+}
+
+fn describe_response(described: Result<Vec<EntryData>, Rejection>) -> DescribeClientQuotasResponse {
+    match described {
         Ok(entries) => DescribeClientQuotasResponse {
             error_message: Some(String::new()),
             entries: Some(entries),
@@ -50,7 +67,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeClientQuotasRe
             entries: None,
             ..DescribeClientQuotasResponse::default()
         },
-    })
+    }
 }
 
 fn entry(entity: &Entity, values: &BTreeMap<QuotaKey, Rate>) -> EntryData {
@@ -163,7 +180,7 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection
 }
 
 impl ChangeRequest for AlterClientQuotasRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

@@ -62,7 +62,7 @@ fn failed(code: ErrorCode, message: String) -> EndSessionsResponse {
 }
 
 impl ChangeRequest for EndSessionsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if response.is_some_and(|response| response.error_code == 0 && response.users.is_empty()) {
             return Vec::new();
         }

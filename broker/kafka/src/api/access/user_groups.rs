@@ -63,7 +63,7 @@ fn failed(Rejection { code, message }: Rejection) -> AlterUserGroupsResponse {
 }
 
 impl ChangeRequest for AlterUserGroupsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let mut changes = Vec::new();
         if self.validate_only {
             return changes;

@@ -23,7 +23,7 @@ use highwater_services::security::access::Resource;
 use highwater_services::security::password::credential_of_salted;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
-use crate::api::request::errors::unconfirmed;
+use crate::api::request::errors::{reserve_list, unconfirmed};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -33,26 +33,39 @@ pub(crate) fn describe(
     request: DescribeUserScramCredentialsRequest,
     _: &mut Actions,
 ) -> Answer {
-    if let Err(Rejection { code, message }) = check(context, Operation::Describe) {
-        return context.respond(&DescribeUserScramCredentialsResponse {
+    context.respond_broad(move |context| match describe_users(context, request) {
+        Ok(results) => DescribeUserScramCredentialsResponse {
+            error_message: None,
+            results,
+            ..DescribeUserScramCredentialsResponse::default()
+        },
+        Err(Rejection { code, message }) => DescribeUserScramCredentialsResponse {
             error_code: code.number(),
             error_message: Some(message),
             ..DescribeUserScramCredentialsResponse::default()
-        });
-    }
-    let image = context.shell.image();
-    let named = request.users.filter(|users| !users.is_empty());
-    let mut times_named: BTreeMap<String, usize> = BTreeMap::new();
-    match named {
-        Some(users) => users.into_iter().for_each(|user| *times_named.entry(user.name).or_default() += 1),
-        None => times_named.extend(image.security.credentials.users().map(|(user, _)| (user.to_owned(), 1))),
-    }
-    let results = times_named.into_iter().map(|(user, times)| describe_user(&image, user, times > 1)).collect();
-    context.respond(&DescribeUserScramCredentialsResponse {
-        error_message: None,
-        results,
-        ..DescribeUserScramCredentialsResponse::default()
+        },
     })
+}
+
+fn describe_users(
+    context: &RequestContext,
+    request: DescribeUserScramCredentialsRequest,
+) -> Result<Vec<DescribeUserScramCredentialsResult>, Rejection> {
+    // A user in the response, before and after that is encoded.
+    const FIXED_BYTES: usize = 256;
+    const COPIES: usize = 3;
+
+    check(context, Operation::Describe)?;
+    let image = context.shell.image();
+    let mut times_named: BTreeMap<&str, usize> = BTreeMap::new();
+    match request.users.as_ref().filter(|users| !users.is_empty()) {
+        Some(users) => users.iter().for_each(|user| *times_named.entry(&user.name).or_default() += 1),
+        None => times_named.extend(image.security.credentials.users().map(|(user, _)| (user, 1))),
+    }
+
+    let bytes = times_named.keys().map(|user| FIXED_BYTES + COPIES * user.len()).sum();
+    let _reserved = reserve_list(bytes, "too many users for one request: name fewer")?;
+    Ok(times_named.into_iter().map(|(user, times)| describe_user(&image, user.to_owned(), times > 1)).collect())
 }
 
 fn describe_user(image: &Image, user: String, is_repeated: bool) -> DescribeUserScramCredentialsResult {
@@ -125,7 +138,7 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection
 }
 
 impl ChangeRequest for AlterUserScramCredentialsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| all.results.iter().map(|result| (result.user.as_str(), result.error_code)));
         let deleted = self.deletions.iter().map(|deletion| (&deletion.name, "delete the password"));
         let set = self.upsertions.iter().map(|upsertion| (&upsertion.name, "set the password"));

@@ -2,13 +2,14 @@
 
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
-use highwater_services::base::{memory, sockets};
+use highwater_services::base::memory::{self, MemoryUser};
+use highwater_services::memory_users::breakdown;
 use highwater_services::shell::Shell;
 
 /// Returns them without the name of the node.
 pub(super) fn current(shell: &Shell) -> Vec<String> {
     let mut warnings = Vec::new();
-    warnings.extend(short_memory().or_else(|| closed_connections(shell)).or_else(exceeded_request));
+    warnings.extend(short_memory(shell).or_else(|| closed_connections(shell)).or_else(|| exceeded_request(shell)));
     warnings.extend(refused_job());
     warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(shell, kind)));
 
@@ -35,7 +36,7 @@ fn is_near(used: usize, limit: usize) -> bool {
     used > 0 && used >= limit - limit / 4
 }
 
-fn short_memory() -> Option<String> {
+fn short_memory(shell: &Shell) -> Option<String> {
     let own = memory::current();
     let container = memory::of_container();
     let do_others_use_more = container.used_bytes > 2 * own.used_bytes;
@@ -49,20 +50,32 @@ fn short_memory() -> Option<String> {
         "it rejects new partitions, and will soon reject new connections"
     } else if own.is_short() {
         "it shrinks its caches and buffers, and will soon reject new partitions and connections"
-    } else if memory::with_reservations().is_short() {
-        "large requests will soon wait for those that are still arriving"
     } else {
-        return shared_container(own, container);
+        return promised_memory().or_else(|| shared_container(own, container));
     };
 
-    let sockets = sockets::totals();
     Some(format!(
-        "uses {} MiB of its {} MiB of memory, with {} MiB in the buffers of {} connections, so {consequence}: give it more \
-         memory, or reduce its clients or partitions",
+        "uses {} MiB of its {} MiB of memory, so {consequence}; {}",
         container.used_bytes >> 20,
         container.limit_bytes >> 20,
-        sockets.queued_bytes >> 20,
-        sockets.count,
+        breakdown(shell).explanation()
+    ))
+}
+
+/// Warns if memory is short only together with the requests that are still arriving.
+fn promised_memory() -> Option<String> {
+    let promised = memory::with_reservations();
+    if !promised.is_short() {
+        return None;
+    }
+    let used_bytes = memory::current().used_bytes;
+    Some(format!(
+        "uses {} MiB of its {} MiB of memory and has reserved {} MiB more, so large requests will soon wait for those \
+         that are still arriving: {}, or give the node more memory",
+        used_bytes >> 20,
+        promised.limit_bytes >> 20,
+        promised.used_bytes.saturating_sub(used_bytes) >> 20,
+        MemoryUser::Requests.advice()
     ))
 }
 
@@ -86,15 +99,16 @@ fn closed_connections(shell: &Shell) -> Option<String> {
     })
 }
 
-fn exceeded_request() -> Option<String> {
+fn exceeded_request(shell: &Shell) -> Option<String> {
     let requested_bytes = memory::requested_bytes()?;
     let used_bytes = memory::current().used_bytes;
     is_near(used_bytes, requested_bytes).then(|| {
         format!(
-            "uses {} MiB of memory, and Kubernetes may evict it above the {} MiB that its pod requests: raise \
+            "uses {} MiB of memory, and Kubernetes may evict it above the {} MiB that its pod requests; {} by raising \
              resources.requests.memory",
             used_bytes >> 20,
-            requested_bytes >> 20
+            requested_bytes >> 20,
+            breakdown(shell).explanation()
         )
     })
 }
@@ -119,13 +133,17 @@ fn large_state(shell: &Shell, kind: StateKind) -> Option<String> {
         (StateKind::Producers, MemoryRoom::Full) | (StateKind::Groups, MemoryRoom::Short) => "new ones wait",
         (StateKind::Groups, MemoryRoom::Full) => "new groups, members and offsets wait",
     };
-    let advice = match kind {
-        StateKind::Producers => "reuse producers",
-        StateKind::Groups => "delete unused groups with `highwater group delete`",
-        StateKind::Transactions => "reuse transactional ids, lower transactional.id.expiration.ms",
+
+    // The budget of a small kind of state shrinks when something else fills the node.
+    let breakdown = breakdown(shell);
+    let remedy = match breakdown.largest() {
+        MemoryUser::State(largest) if largest == kind => {
+            format!(": {}, or give the node more memory", MemoryUser::State(kind).advice())
+        }
+        _ => format!("; {}", breakdown.explanation()),
     };
     Some(format!(
-        "uses {} MiB of its {} MiB of memory for {}, so {consequence}: {advice}, or give the node more memory",
+        "uses {} MiB of its {} MiB of memory for {}, so {consequence}{remedy}",
         used.bytes >> 20,
         used.max_bytes >> 20,
         kind.name()

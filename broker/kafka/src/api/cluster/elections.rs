@@ -239,7 +239,7 @@ fn is_done(node: &Node, transfer: &LeaderTransfer) -> bool {
 }
 
 impl ChangeRequest for ElectLeadersRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let detail = if self.election_type == PREFERRED {
             "elect preferred leaders"
         } else {
@@ -247,7 +247,9 @@ impl ChangeRequest for ElectLeadersRequest {
         };
         let code = response.map(|response| response.error_code);
         match &self.topic_partitions {
-            Some(topics) => topics.iter().map(|named| change(topic_resource(&named.topic), detail, code)).collect(),
+            Some(topics) => {
+                topics.iter().map(|named| change(topic_resource(&named.topic), detail, code)).collect::<Vec<_>>()
+            }
             None => vec![change("cluster", detail, code)],
         }
     }

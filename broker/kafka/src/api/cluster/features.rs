@@ -36,7 +36,7 @@ fn failed(code: ErrorCode) -> UpdateFeaturesResponse {
 }
 
 impl ChangeRequest for UpdateFeaturesRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

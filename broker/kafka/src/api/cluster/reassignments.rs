@@ -22,10 +22,13 @@ use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::{controller_code, reserve_list};
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
+
+/// The memory of a move in a response, before and after that is encoded.
+const LISTED_MOVE_BYTES: usize = 256;
 
 pub(crate) fn alter(
     context: &RequestContext,
@@ -103,7 +106,17 @@ pub(crate) fn list(context: &RequestContext, request: ListPartitionReassignments
             ..Default::default()
         });
     }
-    context.respond(&reassignment::list(&context.shell.image(), &request))
+
+    // A request may name a partition any number of times.
+    let named: usize = request.topics.iter().flatten().map(|topic| topic.partition_indexes.len()).sum();
+    match reserve_list(named * LISTED_MOVE_BYTES, "too many partitions for one request: name fewer") {
+        Ok(_reserved) => context.respond(&reassignment::list(&context.shell.image(), &request)),
+        Err(Rejection { code, message }) => context.respond(&ListPartitionReassignmentsResponse {
+            error_code: code.number(),
+            error_message: Some(message),
+            ..Default::default()
+        }),
+    }
 }
 
 /// Returns the response to a request that is rejected as a whole. Each partition has the error, too.
@@ -130,7 +143,7 @@ fn failed(code: ErrorCode) -> AlterPartitionReassignmentsResponse {
 }
 
 impl ChangeRequest for AlterPartitionReassignmentsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| {
             all.responses.iter().flat_map(|topic| {
                 topic
@@ -141,18 +154,16 @@ impl ChangeRequest for AlterPartitionReassignmentsRequest {
         });
         let request_code = response.map(|response| response.error_code);
 
-        let mut changes = Vec::new();
-        for topic in &self.topics {
-            for partition in &topic.partitions {
-                let index = partition.partition_index;
-                let detail = match &partition.replicas {
-                    Some(replicas) => format!("move partition {index}: to {replicas:?}"),
-                    None => format!("move partition {index}: cancel"),
-                };
-                let code = codes.get(&(&topic.name, index)).copied().or(request_code);
-                changes.push(change(topic_resource(&topic.name), detail, code));
-            }
-        }
-        changes
+        let partitions =
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
+        partitions.map(move |(topic, partition)| {
+            let index = partition.partition_index;
+            let detail = match &partition.replicas {
+                Some(replicas) => format!("move partition {index}: to {replicas:?}"),
+                None => format!("move partition {index}: cancel"),
+            };
+            let code = codes.get(&(topic, index)).copied().or(request_code);
+            change(topic_resource(topic), detail, code)
+        })
     }
 }

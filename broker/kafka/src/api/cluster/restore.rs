@@ -172,7 +172,7 @@ fn history_of(request: &RestoreBackupRequest) -> Result<u32, Rejection> {
 }
 
 impl ChangeRequest for RestoreBackupRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

@@ -32,7 +32,7 @@ fn failed(code: ErrorCode) -> UnregisterBrokerResponse {
 }
 
 impl ChangeRequest for UnregisterBrokerRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let code = response.map(|response| response.error_code);
         vec![change(format!("broker:{}", self.broker_id), "unregister", code)]
     }

@@ -82,7 +82,7 @@ impl AlterRequest for AlterConfigsRequest {
 }
 
 impl ChangeRequest for AlterConfigsRequest {
-    fn changes(&self, response: Option<&AlterConfigsResponse>) -> Vec<Change> {
+    fn changes(&self, response: Option<&AlterConfigsResponse>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

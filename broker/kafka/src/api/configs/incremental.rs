@@ -102,7 +102,7 @@ fn add_letter_owner(rights: &Rights<'_>, resource: &mut AlterConfigsResource) ->
 }
 
 impl ChangeRequest for IncrementalAlterConfigsRequest {
-    fn changes(&self, response: Option<&IncrementalAlterConfigsResponse>) -> Vec<Change> {
+    fn changes(&self, response: Option<&IncrementalAlterConfigsResponse>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

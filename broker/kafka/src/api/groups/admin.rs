@@ -13,9 +13,10 @@ use highwater_protocol::message::{
 };
 use highwater_services::base::actions::Actions;
 use highwater_services::base::broad_requests;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 
-use super::{PendingReply, coordinator_reply, submit, submit_to};
+use super::{PendingReply, check_growth, coordinator_reply, submit, submit_to};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::{Answer, RequestContext};
 
@@ -62,8 +63,9 @@ fn submit_each(
     let image = context.shell.image();
     let rights = context.rights(&image);
     let mut waiting = Vec::with_capacity(groups.len());
+    let mut growth = Growth::start();
     for group in groups {
-        let allowed = rights.require(operation, Resource::Group(&group));
+        let allowed = rights.require(operation, Resource::Group(&group)).and_then(|()| check_growth(&mut growth));
         let reply = allowed.and_then(|()| submit(context, &group, request(group.clone()), actions));
         waiting.push((group, reply));
     }
@@ -155,7 +157,7 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteGroupsRequest, act
 }
 
 impl ChangeRequest for DeleteGroupsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes =
             codes(response, |all| all.results.iter().map(|result| (result.group_id.as_str(), result.error_code)));
         let mut changes = Vec::new();

@@ -11,9 +11,10 @@ use highwater_protocol::message::{
     ConsumerGroupHeartbeatResponse,
 };
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 
-use super::{check_group, coordinator_reply, distinct, pace_waiting_member, submit};
+use super::{check_group, check_growth, coordinator_reply, distinct, pace_waiting_member, submit};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
@@ -75,11 +76,13 @@ pub(crate) fn describe(
 ) -> Answer {
     let image = context.shell.image();
     let _asks_for_each = context.rights(&image);
+    let mut growth = Growth::start();
     let waiting: Vec<_> = distinct(request.group_ids, String::clone)
         .map(|group| {
             let look = Request::DescribeConsumer(group.clone());
-            let waiting =
-                check_group(context, Operation::Describe, &group).and_then(|()| submit(context, &group, look, actions));
+            let waiting = check_group(context, Operation::Describe, &group)
+                .and_then(|()| check_growth(&mut growth))
+                .and_then(|()| submit(context, &group, look, actions));
             (group, waiting)
         })
         .collect();

@@ -23,6 +23,7 @@ use highwater_node::{Replica, ReplicaError, coordinator_partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 
 use super::leaders::leaderless::has_majority;
@@ -86,6 +87,11 @@ pub(super) async fn coordinator_reply<R>(waiting: Result<highwater_node::Reply<R
 fn check_group(context: &RequestContext, operation: Operation, group_id: &str) -> Result<(), ErrorCode> {
     context.require(operation, Resource::Group(group_id))?;
     if group_id.is_empty() { Err(ErrorCode::InvalidGroupId) } else { Ok(()) }
+}
+
+/// Checks that the replies for a request of many groups still fit. Clients ask again for the groups that are left.
+fn check_growth(growth: &mut Growth) -> Result<(), ErrorCode> {
+    growth.check().map_err(|_| ErrorCode::CoordinatorLoadInProgress)
 }
 
 /// Returns the groups of a request without those that it repeats.

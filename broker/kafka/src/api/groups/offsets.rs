@@ -29,10 +29,11 @@ use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::by_topic;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::memory;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
-use super::{PendingReply, check_group, coordinator_reply, resets, submit};
+use super::{PendingReply, check_group, check_growth, coordinator_reply, resets, submit};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
@@ -261,8 +262,12 @@ pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actio
     groups.retain(|group| known.insert(group.group_id.clone()));
 
     let mut fetches = Vec::with_capacity(groups.len());
+    let mut growth = Growth::start();
     for group in groups {
-        fetches.push(start_fetch(&rights, group, requires_stable, actions));
+        fetches.push(match check_growth(&mut growth) {
+            Ok(()) => start_fetch(&rights, group, requires_stable, actions),
+            Err(code) => PendingFetch { group, rejected: Vec::new(), reply: Err(code) },
+        });
     }
 
     let owned_context = context.clone();
@@ -458,7 +463,7 @@ fn merge_deletions(topics: impl Iterator<Item = OffsetDeleteResponseTopic>) -> V
 }
 
 impl ChangeRequest for OffsetDeleteRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| {
             all.topics.iter().flat_map(|topic| {
                 topic
@@ -469,15 +474,13 @@ impl ChangeRequest for OffsetDeleteRequest {
         });
         let request_error = response.map(|response| response.error_code).filter(|code| *code != 0);
 
-        let mut changes = Vec::new();
-        for topic in &self.topics {
-            for partition in &topic.partitions {
-                let index = partition.partition_index;
-                let detail = format!("delete the offset of {}-{index}", topic.name);
-                let code = request_error.or_else(|| codes.get(&(&topic.name, index)).copied());
-                changes.push(change(format!("group:{}", self.group_id), detail, code));
-            }
-        }
-        changes
+        let partitions =
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
+        partitions.map(move |(topic, partition)| {
+            let index = partition.partition_index;
+            let detail = format!("delete the offset of {topic}-{index}");
+            let code = request_error.or_else(|| codes.get(&(topic, index)).copied());
+            change(format!("group:{}", self.group_id), detail, code)
+        })
     }
 }

@@ -8,9 +8,10 @@ use highwater_protocol::message::{
     ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
 };
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 
-use super::{PendingReply, check_group, coordinator_reply, distinct, pace_waiting_member, submit};
+use super::{PendingReply, check_group, check_growth, coordinator_reply, distinct, pace_waiting_member, submit};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
@@ -49,9 +50,11 @@ pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequ
     // `submit_share` asks for the rights to each group, but a request may have none.
     context.rights(&image);
     let mut waiting = Vec::new();
+    let mut growth = Growth::start();
     for group in distinct(request.group_ids, String::clone) {
         let describe = Request::DescribeShare(group.clone());
-        let reply = submit_share(context, Operation::Describe, &group, describe, actions);
+        let reply = check_growth(&mut growth)
+            .and_then(|()| submit_share(context, Operation::Describe, &group, describe, actions));
         waiting.push((reply, group));
     }
     let owned_context = context.clone();

@@ -26,13 +26,14 @@ use highwater_protocol::message::{
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
 };
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::lag::{Lags, queue_positions};
 use super::share::{message_of, submit_share};
-use super::{coordinator_reply, distinct};
+use super::{check_growth, coordinator_reply, distinct};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
@@ -54,9 +55,11 @@ pub(crate) fn describe(
     // `submit_share` asks for the rights to each group, but a request may have none.
     context.rights(&image);
     let mut waiting = Vec::new();
+    let mut growth = Growth::start();
     for group in distinct(request.groups, |group| group.group_id.clone()) {
         let describe = Request::DescribeQueues(group.group_id.clone());
-        let reply = submit_share(context, Operation::Describe, &group.group_id, describe, actions);
+        let reply = check_growth(&mut growth)
+            .and_then(|()| submit_share(context, Operation::Describe, &group.group_id, describe, actions));
         waiting.push((reply, group));
     }
     let owned_context = context.clone();
@@ -240,7 +243,7 @@ fn may_read(context: &RequestContext, topic: &str) -> bool {
 
 impl ChangeRequest for AlterShareGroupOffsetsRequest {
     /// One change for the partitions of a topic that have the same outcome.
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| {
             all.responses.iter().flat_map(|topic| {
                 topic
@@ -262,23 +265,20 @@ impl ChangeRequest for AlterShareGroupOffsetsRequest {
             }
         }
 
-        let mut changes = Vec::new();
-        for ((topic, code), starts) in by_outcome {
+        by_outcome.into_iter().map(move |((topic, code), starts)| {
             let detail = format!("set offsets of {topic} to {}", starts.join(" "));
-            changes.push(change(format!("group:{}", self.group_id), detail, code));
-        }
-        changes
+            change(format!("group:{}", self.group_id), detail, code)
+        })
     }
 }
 
 impl ChangeRequest for DeleteShareGroupOffsetsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| all.responses.iter().map(|topic| (&topic.topic_name, topic.error_code)));
         let request_error = response.map(|response| response.error_code).filter(|code| *code != 0);
-        let deleted = self.topics.iter().map(|topic| &topic.topic_name).map(|name| {
+        self.topics.iter().map(|topic| &topic.topic_name).map(move |name| {
             let code = request_error.or_else(|| codes.get(name).copied());
             change(format!("group:{}", self.group_id), format!("delete the offsets of {name}"), code)
-        });
-        deleted.collect()
+        })
     }
 }

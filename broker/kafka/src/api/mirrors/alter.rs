@@ -194,7 +194,7 @@ fn not_created_yet(why: String) -> Rejection {
 }
 
 impl ChangeRequest for AlterMirrorsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

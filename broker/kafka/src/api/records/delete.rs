@@ -96,7 +96,7 @@ fn new_log_start(reply: Result<data::Reply, ReplicaError>) -> Result<Offset, Err
 }
 
 impl ChangeRequest for DeleteRecordsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         let codes = codes(response, |all| {
             all.topics.iter().flat_map(|topic| {
                 topic
@@ -107,11 +107,10 @@ impl ChangeRequest for DeleteRecordsRequest {
         });
         let partitions =
             self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)));
-        let deleted = partitions.map(|(name, partition)| {
+        partitions.map(move |(name, partition)| {
             let detail =
                 format!("delete records of partition {} before {}", partition.partition_index, partition.offset);
             change(topic_resource(name), detail, codes.get(&(name, partition.partition_index)).copied())
-        });
-        deleted.collect()
+        })
     }
 }

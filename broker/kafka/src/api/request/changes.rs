@@ -37,7 +37,9 @@ pub(crate) struct Change {
 /// A request that changes topics, settings, groups, users, ACLs or quotas.
 pub(crate) trait ChangeRequest: Request {
     /// Returns the changes that the request asks for. Without a response, their outcome is unknown.
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change>;
+    ///
+    /// Changes that repeat a name of the request have to be made one at a time, because a name may have 32 KiB.
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change>;
 }
 
 /// Handles a request. Its changes are reported when the response is ready, or when the connection is closed before that.
@@ -69,10 +71,11 @@ impl<R: ChangeRequest + Send + 'static> ChangeReport<R> {
     }
 
     fn finish(&mut self, response: Response) -> Response {
-        let mut reader = Reader::new(BytesMut::from(&concatenated(&response.chunks)[LENGTH_BYTES..]));
+        let mut reader = Reader::new(BytesMut::from(concatenated(&response.chunks)).split_off(LENGTH_BYTES));
         let version = self.context.version;
         let body =
             response_header(&mut reader, R::KEY, version).and_then(|_| R::Response::decode(&mut reader, version));
+        drop(reader);
         self.report(body.ok().as_ref());
         response
     }

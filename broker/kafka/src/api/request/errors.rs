@@ -4,6 +4,10 @@ use highwater_core::controller::Reply;
 use highwater_core::rejection::Rejection;
 use highwater_node::{Partition, ReplicaError};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::memory::{self, ReservedMemory};
+
+/// Why the controller has not got a request with many items.
+pub(crate) const NO_MEMORY: &str = "a node lacks the memory for this request: send smaller ones";
 
 /// Returns Kafka's error code for a replica's rejection.
 pub(crate) fn replica_error_code(rejection: &ReplicaError) -> ErrorCode {
@@ -25,10 +29,10 @@ pub(crate) fn not_serving_code(partition: &dyn Partition) -> ErrorCode {
 pub(crate) fn controller_error_code(rejection: &ReplicaError) -> ErrorCode {
     match rejection {
         ReplicaError::NotLeader { .. } | ReplicaError::Closing => ErrorCode::NotController,
-        ReplicaError::Offline { .. }
-        | ReplicaError::DiskFull { .. }
-        | ReplicaError::JournalFull
-        | ReplicaError::NoMemory => ErrorCode::KafkaStorageError,
+        ReplicaError::Offline { .. } | ReplicaError::DiskFull { .. } | ReplicaError::JournalFull => {
+            ErrorCode::KafkaStorageError
+        }
+        ReplicaError::NoMemory => ErrorCode::ThrottlingQuotaExceeded,
     }
 }
 
@@ -51,6 +55,15 @@ pub(crate) fn controller_outcome(reply: Result<Reply, ReplicaError>) -> Result<(
 
 /// Returns the rejection for a caller that has taken the replies that it expects.
 pub(crate) fn unconfirmed(reply: Result<Reply, ReplicaError>) -> Rejection {
-    let message = "the controller does not answer: see `highwater cluster health`";
+    let message = match reply {
+        Err(ReplicaError::NoMemory) => NO_MEMORY,
+        _ => "the controller does not answer: see `highwater cluster health`",
+    };
     Rejection::new(controller_code(reply), message.to_owned())
+}
+
+/// Reserves the memory of a long list in a response. Without any, it returns a retriable rejection with this advice.
+pub(crate) fn reserve_list(bytes: usize, advice: &str) -> Result<ReservedMemory, Rejection> {
+    memory::reserve(bytes)
+        .map_err(|error| Rejection::new(ErrorCode::ThrottlingQuotaExceeded, format!("{advice} ({error})")))
 }

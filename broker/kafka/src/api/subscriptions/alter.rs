@@ -142,7 +142,7 @@ async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Reje
 }
 
 impl ChangeRequest for AlterSubscriptionsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

@@ -80,7 +80,7 @@ fn create_partitions_failed(requested: Vec<(String, i32)>, code: ErrorCode) -> C
 }
 
 impl ChangeRequest for CreatePartitionsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

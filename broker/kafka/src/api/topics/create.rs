@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::ResourceType;
 use highwater_core::controller::{Reply, Request};
+use highwater_node::ReplicaError;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
@@ -15,7 +16,7 @@ use tokio::time::Instant;
 
 use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings, topic_resource};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::{NO_MEMORY, controller_code};
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
@@ -82,6 +83,7 @@ fn create(
         let shell = &owned_context.shell;
         let mut response = match reply.await {
             Ok(Reply::CreateTopics(response)) => response,
+            Err(ReplicaError::NoMemory) => too_large(names),
             other => all_failed(names, controller_code(other)),
         };
         shell.notifiers.reconciler.notify();
@@ -155,12 +157,20 @@ fn all_failed(names: Vec<String>, code: ErrorCode) -> CreateTopicsResponse {
     CreateTopicsResponse { topics, ..CreateTopicsResponse::default() }
 }
 
+fn too_large(names: Vec<String>) -> CreateTopicsResponse {
+    let mut response = all_failed(names, ErrorCode::ThrottlingQuotaExceeded);
+    for topic in &mut response.topics {
+        topic.error_message = Some(NO_MEMORY.to_owned());
+    }
+    response
+}
+
 fn failed(name: String, code: ErrorCode) -> CreatableTopicResult {
     CreatableTopicResult { name, error_code: code.number(), ..CreatableTopicResult::default() }
 }
 
 impl ChangeRequest for CreateTopicsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

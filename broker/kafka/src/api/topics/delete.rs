@@ -16,7 +16,7 @@ pub(crate) fn handle(context: &RequestContext, request: DeleteTopicsRequest, act
 }
 
 impl ChangeRequest for DeleteTopicsRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if let Some(response) = response {
             let mut changes = Vec::new();
             for result in &response.responses {

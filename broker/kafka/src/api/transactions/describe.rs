@@ -11,6 +11,7 @@ use highwater_protocol::message::{
     list_transactions_response,
 };
 use highwater_services::base::actions::Actions;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 
 use super::ask;
@@ -28,10 +29,12 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRe
     let context_later = context.clone();
     context.respond_later(async move {
         let mut transaction_states = Vec::new();
+        let mut growth = Growth::start();
         for (id, allowed) in allowed {
             let described = match allowed {
                 Err(code) => Err(code),
                 Ok(()) if id.is_empty() => Err(ErrorCode::InvalidRequest),
+                Ok(()) if growth.check().is_err() => Err(ErrorCode::CoordinatorLoadInProgress),
                 Ok(()) => ask(&context_later, &id, Request::Describe(id.as_str().into())).await,
             };
             transaction_states.push(match described {

@@ -69,21 +69,18 @@ async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i3
 }
 
 impl ChangeRequest for WriteTxnMarkersRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         // The response has the order of the request.
-        let topics = response.iter().flat_map(|response| &response.markers).flat_map(|marker| &marker.topics);
+        let topics = response.into_iter().flat_map(|response| &response.markers).flat_map(|marker| &marker.topics);
         let mut codes = topics.flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
-        let mut changes = Vec::new();
-        for marker in &self.markers {
+        let marked_topics =
+            self.markers.iter().flat_map(|marker| marker.topics.iter().map(move |topic| (marker, topic)));
+        let partitions = marked_topics
+            .flat_map(|(marker, topic)| topic.partition_indexes.iter().map(move |index| (marker, topic, index)));
+        partitions.map(move |(marker, topic, index)| {
             let verb = if marker.transaction_result { "commit" } else { "abort" };
-            for topic in &marker.topics {
-                changes.extend(topic.partition_indexes.iter().map(|partition| {
-                    let detail =
-                        format!("{verb} the transaction of producer {} in partition {partition}", marker.producer_id);
-                    change(topic_resource(&topic.name), detail, codes.next())
-                }));
-            }
-        }
-        changes
+            let detail = format!("{verb} the transaction of producer {} in partition {index}", marker.producer_id);
+            change(topic_resource(&topic.name), detail, codes.next())
+        })
     }
 }

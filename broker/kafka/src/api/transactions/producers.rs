@@ -13,10 +13,11 @@ use highwater_protocol::message::{
 };
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
+use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
 use uuid::Uuid;
 
-use crate::api::request::errors::{controller_error_code, replica_error_code};
+use crate::api::request::errors::{NO_MEMORY, controller_error_code, replica_error_code};
 use crate::api::request::{Answer, RequestContext};
 use crate::api::transactions;
 
@@ -95,12 +96,14 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeProducersReque
     let image = shell.image();
     let rights = context.rights(&image);
     let mut waiting = Vec::new();
+    let mut growth = Growth::start();
     for topic in request.topics {
         let is_known = image.topic(&topic.name).is_some();
         let mut partitions = Vec::new();
         for index in topic.partition_indexes {
             let reply = check_topic_name(&topic.name)
                 .map_err(|rejection| rejection.code)
+                .and_then(|()| growth.check().map_err(|_| ErrorCode::ThrottlingQuotaExceeded))
                 .and_then(|()| rights.replica(Operation::Read, &topic.name, Uuid::nil(), index))
                 .map(|replica| replica.submit(data::Request::DescribeProducers, shell.clock(), actions));
             partitions.push((index, reply));
@@ -124,8 +127,13 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeProducersReque
                 };
                 let error_code = producers.as_ref().err().map_or(0, |code| code.number());
                 let active_producers = producers.unwrap_or_default().into_iter().map(producer_state).collect();
-                let error_message =
-                    (error_code != 0).then(|| format!("unknown partition {name}-{partition_index} on this broker"));
+                let error_message = match ErrorCode::from_number(error_code) {
+                    ErrorCode::None => None,
+                    ErrorCode::ThrottlingQuotaExceeded => Some(NO_MEMORY.to_owned()),
+                    // Such a name may have 32 KiB, and each partition would repeat it.
+                    ErrorCode::InvalidTopicException => None,
+                    _ => Some(format!("unknown partition {name}-{partition_index} on this broker")),
+                };
                 responses.push(PartitionResponse { partition_index, error_code, error_message, active_producers });
             }
             topics.push(TopicResponse { name, partitions: responses });

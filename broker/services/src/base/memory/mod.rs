@@ -2,7 +2,9 @@
 //!
 //! Each node calls [`measure`] several times a second. [`MemoryUse`] has the thresholds, and the callers act on them.
 
+mod breakdown;
 mod cgroups;
+mod growth;
 mod kernel;
 mod reservation;
 
@@ -14,6 +16,8 @@ pub use highwater_core::memory::MemoryUse;
 use highwater_core::memory::scaled_to;
 use parking_lot::Mutex;
 
+pub use self::breakdown::{Breakdown, LastBreakdown, MemoryUser};
+pub use self::growth::Growth;
 use self::kernel::Limit;
 pub use self::reservation::{NoMemory, Reservation, last_refusal, refuse, reserve, reserve_within};
 use super::limits::{INODE_BYTES, LIMIT_CHECK, SOCKET_BYTES};

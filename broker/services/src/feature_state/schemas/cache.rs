@@ -24,6 +24,8 @@ struct Generations {
     recent_bytes: usize,
     misses: u64,
     earlier: HashMap<usize, Entry>,
+    /// The size of `earlier` when it was replaced. Entries that have moved to `recent` since count twice.
+    earlier_bytes: usize,
 }
 
 type Entry = (Arc<Definition>, Arc<Schema>);
@@ -59,6 +61,12 @@ impl SchemaCache {
         Ok(schema)
     }
 
+    /// Estimates the memory of the parsed schemas.
+    pub fn bytes(&self) -> usize {
+        let generations = self.0.lock();
+        generations.recent_bytes + generations.earlier_bytes
+    }
+
     pub fn write_metrics(&self, page: &mut Page) {
         let help = "Stored schemas that were parsed because the cache did not have them.";
         page.counter("highwater_registry_cache_misses_total", help, self.0.lock().misses);
@@ -70,7 +78,7 @@ impl Generations {
         let bytes = schema.memory_bytes() + size_of::<Entry>();
         if self.recent_bytes + bytes > max_cache_bytes(2 * self.recent_bytes, SCHEMA_CACHE_BYTES) / 2 {
             self.earlier = std::mem::take(&mut self.recent);
-            self.recent_bytes = 0;
+            self.earlier_bytes = std::mem::take(&mut self.recent_bytes);
         }
         self.recent_bytes += bytes;
         self.recent.insert(key(definition), (Arc::clone(definition), Arc::clone(schema)));

@@ -16,9 +16,10 @@ use tokio::time::Instant;
 
 pub use self::event::{AuditEvent, EventKind};
 use self::output::Output;
+use crate::base::memory;
 use crate::config::AuditSettings;
 use crate::events::inheriting;
-use crate::security::limits::{AUDIT_EVENTS, AUDIT_LINES};
+use crate::security::limits::{AUDIT_EVENTS, AUDIT_LINE_BYTES, AUDIT_LINES};
 
 /// Equal events within this time share a line.
 const COUNTING: Duration = Duration::from_secs(60);
@@ -80,6 +81,10 @@ impl Audit {
 
     /// Takes an event. The first of equal ones is written at once, the others are counted for a minute.
     pub fn record(&self, event: AuditEvent) {
+        memory::expect(AUDIT_LINE_BYTES);
+        // One request may have more changes than fit, and they come faster than they are written.
+        let max_lines = if memory::current().free_for_buffers() > 0 { AUDIT_LINES } else { AUDIT_EVENTS };
+
         let mut events = self.events.lock();
         if let Some(repeated) = events.recent.get_mut(&event) {
             repeated.count += 1;
@@ -89,7 +94,7 @@ impl Audit {
         // Any client can fill the table with denials, so a change does not depend on it.
         if events.recent.len() < AUDIT_EVENTS {
             events.recent.insert(event.clone(), Repeated { since: Instant::now(), count: 0 });
-        } else if !event.may_have_changed() || events.queue.len() >= AUDIT_LINES {
+        } else if !event.may_have_changed() || events.queue.len() >= max_lines {
             events.lost += 1;
             return;
         }

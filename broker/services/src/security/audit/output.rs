@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::AuditLine;
 use crate::config::AuditOutput;
+use crate::security::limits::AUDIT_LINES_PER_WRITE;
 
 /// The owner writes, the group reads.
 const MODE: u32 = 0o640;
@@ -43,8 +44,10 @@ impl Output {
                 }
             }
             AuditSink::File { path, open, has_failed } => {
-                let all: String = lines.iter().map(|line| text(line) + "\n").collect();
-                let written = append(path, open, &all);
+                let written = lines.chunks(AUDIT_LINES_PER_WRITE).try_for_each(|chunk| {
+                    let joined: String = chunk.iter().map(|line| text(line) + "\n").collect();
+                    append(path, open, &joined)
+                });
                 if let Err(error) = &written
                     && !*has_failed
                 {

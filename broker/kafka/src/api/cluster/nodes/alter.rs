@@ -119,7 +119,7 @@ fn lacks_an_address(image: &Image) -> bool {
 }
 
 impl ChangeRequest for AlterNodesRequest {
-    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+    fn changes(&self, response: Option<&Self::Response>) -> impl IntoIterator<Item = Change> {
         if self.validate_only {
             return Vec::new();
         }

@@ -1,0 +1,98 @@
+//! Estimates what uses the memory of this node, for health, metrics, the log and rejected clients.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use highwater_core::memory::StateKind;
+
+use crate::base::budget::ConnectionLimit;
+use crate::base::memory::{self, Breakdown, MemoryUser};
+use crate::base::sockets;
+use crate::shell::Shell;
+
+/// The usual memory of a replica, and of a connection without its buffers, in the process and in the kernel.
+const REPLICA_BYTES: usize = 9 << 10;
+const CONNECTION_BYTES: usize = 10 << 10;
+/// The pools whose holders have requests or responses in memory.
+const REQUEST_POOLS: [&str; 7] = [
+    "request_bytes",
+    "response_bytes",
+    "batch_work_bytes",
+    "disk_read_bytes",
+    "bucket_copy_bytes",
+    "waiting_fetch_bytes",
+    "probe_bytes",
+];
+const SUBSCRIPTION_POOLS: [&str; 3] = ["push_request_bytes", "push_read_bytes", "push_waiting_bytes"];
+/// How often the log looks for a shortage, and the least time between two lines about the same cause.
+const SHORTAGE_CHECK: Duration = Duration::from_secs(2);
+const SHORTAGE_LOG: Duration = Duration::from_secs(600);
+
+/// Estimates what uses the memory now. It reads all ACLs and settings, which may take some milliseconds.
+pub fn breakdown(shell: &Shell) -> Breakdown {
+    let container = memory::of_container();
+    let own = memory::current();
+    let footprint = shell.image().footprint();
+    let sockets = sockets::totals();
+
+    // Pools also count memory that is promised and not filled yet.
+    let promised_bytes = memory::with_reservations().used_bytes.saturating_sub(own.used_bytes);
+    let request_bytes = pool_bytes(shell, &REQUEST_POOLS).saturating_sub(promised_bytes);
+
+    let mut estimates = vec![
+        (MemoryUser::Replicas, shell.node.replica_count() * REPLICA_BYTES + footprint.topics),
+        (MemoryUser::Connections, sockets.count * CONNECTION_BYTES + sockets.queued_bytes),
+        (MemoryUser::Requests, request_bytes + shell.sessions.bytes()),
+        (MemoryUser::Acls, footprint.acls),
+        (MemoryUser::Users, footprint.users),
+        (MemoryUser::Quotas, footprint.quotas),
+        (MemoryUser::Settings, footprint.settings),
+        (MemoryUser::Schemas, footprint.schemas + shell.schemas.cache.bytes()),
+        (MemoryUser::BucketCache, pool_bytes(shell, &["bucket_cache_bytes"])),
+        (MemoryUser::Subscriptions, pool_bytes(shell, &SUBSCRIPTION_POOLS)),
+        (MemoryUser::OtherProcesses, container.used_bytes.saturating_sub(own.used_bytes)),
+    ];
+    estimates.extend(StateKind::ALL.map(|kind| (MemoryUser::State(kind), shell.node.state_use(kind).bytes)));
+    Breakdown::new(container.used_bytes, estimates)
+}
+
+/// Says why a new client is rejected. If memory is the reason, that includes what uses it.
+pub fn rejection(shell: &Shell, limit: &ConnectionLimit) -> String {
+    match limit {
+        ConnectionLimit::Memory { .. } => {
+            format!("{limit}; {}", shell.memory_breakdown.recent(|| breakdown(shell)).explanation())
+        }
+        _ => limit.to_string(),
+    }
+}
+
+/// Logs what uses the memory once the node rejects new partitions for lack of it, and again when the cause changes.
+pub async fn log_shortages(shell: Arc<Shell>) {
+    let mut logged: Vec<(MemoryUser, Instant)> = Vec::new();
+    loop {
+        tokio::time::sleep(SHORTAGE_CHECK).await;
+        if memory::current().free_for_state() > 0 {
+            continue;
+        }
+
+        let breakdown = breakdown(&shell);
+        let largest = breakdown.largest();
+        logged.retain(|(_, at)| at.elapsed() < SHORTAGE_LOG);
+        if logged.iter().any(|(user, _)| *user == largest) {
+            continue;
+        }
+        logged.push((largest, Instant::now()));
+
+        let container = memory::of_container();
+        tracing::warn!(
+            used_bytes = container.used_bytes,
+            limit_bytes = container.limit_bytes,
+            cause = breakdown.explanation(),
+            "this node is short of memory"
+        );
+    }
+}
+
+fn pool_bytes(shell: &Shell, names: &[&str]) -> usize {
+    names.iter().filter_map(|name| shell.budget.pools.use_of(name)).map(|(used, _)| used).sum()
+}
