@@ -1,4 +1,4 @@
-//! The brokers of the cluster: their advertised addresses, their versions, and the controller's clock.
+//! The brokers of the cluster: their advertised addresses, their versions, their memory, and the controller's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -10,7 +10,7 @@ use highwater_client::{Broker, ErrorCode, Prober};
 use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};
-use highwater_protocol::message::{ApiVersionsRequest, DescribeQuorumRequest};
+use highwater_protocol::message::{ApiVersionsRequest, DescribeNodesRequest, DescribeQuorumRequest};
 
 use super::address::{self, Reached};
 use super::finding::{Check, Finding, Outcome};
@@ -136,6 +136,15 @@ pub(super) async fn versions(first: &Reached, brokers: &ReachedBrokers) -> Optio
         }
     }
     Some(Finding::ok(Check::Versions, format!("the nodes support what this client needs ({})", ranges.join(", "))))
+}
+
+/// Returns what the brokers say about a lack of memory, which lets clients wait or closes their connections.
+/// Apache Kafka says nothing, and no broker does to a client that may not describe the cluster.
+pub(super) async fn memory(brokers: &ReachedBrokers) -> Vec<Finding> {
+    let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
+    let answers = join_all(brokers.values().map(|reached| reached.probe.call(&request, i16::MAX))).await;
+    let warnings = answers.into_iter().flatten().flat_map(|answer| answer.warnings);
+    warnings.filter(|text| text.contains("memory")).map(|text| Finding::warning(Check::Memory, text)).collect()
 }
 
 /// Compares this host's clock with the controller's, the only one that Kafka's protocol shows: the leader of its Raft group reports

@@ -87,7 +87,8 @@ async fn examine(prober: &Prober, builder: ClientBuilder, arguments: &DoctorArgu
             Err(missing) => findings.push(missing),
         }
     }
-    // Last, because a silent controller lets this request time out, which closes the connection.
+    // Last, because a silent controller lets these requests time out, which closes their connections.
+    findings.extend(brokers::memory(&brokers).await);
     findings.push(brokers::clock(first).await);
     findings
 }
