@@ -10,7 +10,7 @@ use highwater_protocol::ids::{DecisionNumber, EntryId, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::request::{Description, Reply, Request};
+use super::requests::{Description, Reply, Request};
 use super::state::{Transaction, TxnPhase};
 use super::{MAX_PARTITIONS, TxnMachine};
 use crate::effect::ListedPartition;

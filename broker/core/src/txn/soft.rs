@@ -7,7 +7,7 @@ use highwater_protocol::ids::Monotonic;
 use uuid::Uuid;
 
 use super::connections::{Connection, Connections};
-use super::request::Request;
+use super::requests::Request;
 use super::state::Transaction;
 use crate::machine::Token;
 use crate::time::Deadlines;
