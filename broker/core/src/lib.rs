@@ -27,4 +27,5 @@ mod record;
 pub mod rejection;
 mod time;
 pub mod txn;
+pub mod typed_request;
 pub mod view;

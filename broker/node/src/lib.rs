@@ -73,5 +73,6 @@ pub use replica::partition::Partition;
 pub use replica::replies::Reply;
 pub use replica::status::RaftStatus;
 pub use replica::tiering::{Found, RemoteRange};
+pub use replica::typed_reply::{TypedReply, narrow_reply};
 pub use replica::view::Serving;
 pub use replica::{Replica, ReplicaState};

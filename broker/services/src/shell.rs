@@ -14,8 +14,9 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::logins::Logins;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_http::HttpClient;
-use highwater_node::{Clock, Node, ReplicaError};
+use highwater_node::{Clock, Node, ReplicaError, narrow_reply};
 use highwater_protocol::message::describe_load_response::LoadSample;
 use parking_lot::Mutex;
 
@@ -102,9 +103,21 @@ impl Shell {
         self.node.image()
     }
 
-    /// Sends a request to the controller's leader, and retries while there is none. Completes once this node's image
-    /// includes the result. Fails with [`ReplicaError::NoMemory`] if the request does not fit into every node.
-    pub fn ask_controller(
+    /// Sends a command to the controller's leader, and retries while there is none. Completes once this node's image
+    /// includes the result, with the reply in the type that the command declares. Fails with [`ReplicaError::NoMemory`]
+    /// if the command does not fit into every node.
+    pub fn ask_controller<R: TypedRequest<Request>>(
+        self: &Arc<Self>,
+        request: R,
+        within: Duration,
+        actions: &mut Actions,
+    ) -> impl Future<Output = Result<R::Reply, ReplicaError>> + Send + use<R> {
+        let reply = self.send_to_controller(request.into_any(), within, actions);
+        async move { reply.await.and_then(narrow_reply) }
+    }
+
+    /// Does the work of [`Self::ask_controller`]. It is not generic, so that it is not compiled once for each command.
+    fn send_to_controller(
         self: &Arc<Self>,
         request: Request,
         within: Duration,
@@ -113,7 +126,7 @@ impl Shell {
         let deadline = tokio::time::Instant::now() + within;
         let clock = self.clock();
         let reserved = self.node.reserve_for_controller(&request, clock.now);
-        let sent = reserved.map(|reserved| (reserved, self.node.ask_controller(request.clone(), clock, actions)));
+        let sent = reserved.map(|reserved| (reserved, self.node.send_to_controller(request.clone(), clock, actions)));
         let shell = Arc::clone(self);
         async move {
             let (_reserved, mut reply) = sent?;
@@ -124,7 +137,7 @@ impl Shell {
                 }
                 tokio::time::sleep(CONTROLLER_CHECK).await;
                 let mut actions = Actions::default();
-                reply = shell.node.ask_controller(request.clone(), shell.clock(), &mut actions);
+                reply = shell.node.send_to_controller(request.clone(), shell.clock(), &mut actions);
                 actions.run(&shell.notifiers);
             };
             let told = shell.node.told_index();

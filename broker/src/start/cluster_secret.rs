@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::Request;
+use highwater_core::controller::requests;
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
@@ -18,7 +18,7 @@ pub(crate) async fn create(shell: &Arc<Shell>) {
     }
     let mut secret = [0; SECRET_BYTES];
     getrandom::fill(&mut secret).expect("the operating system gives random numbers");
-    let request = Request::CreateSecret(ClusterSecret(secret));
+    let request = requests::CreateSecret(ClusterSecret(secret));
     let mut actions = Actions::default();
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use highwater_core::config::declared::topic::CLEANUP_POLICY;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -78,10 +78,10 @@ async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<Creatab
     let ids = vec![shell.node.random_id()];
     let fixed = Arc::clone(shell.node.static_config());
     let mut actions = Actions::default();
-    let reply = shell.ask_controller(Request::CreateTopics { request, ids, fixed }, CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(requests::CreateTopics { request, ids, fixed }, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match reply.await {
-        Ok(Reply::CreateTopics(response)) => response.topics.into_iter().next().ok_or(ErrorCode::UnknownServerError),
+        Ok(response) => response.topics.into_iter().next().ok_or(ErrorCode::UnknownServerError),
         _ => Err(ErrorCode::NotController),
     }
 }

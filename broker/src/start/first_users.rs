@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use highwater_core::controller::requests;
 use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
-use highwater_core::controller::{Reply, Request};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::config::Password;
@@ -56,10 +56,10 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
     }
 
     let mut actions = Actions::default();
-    let request = Request::AlterCredentials(edits);
+    let request = requests::AlterCredentials(edits);
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    let Ok(Reply::AlterCredentials(response)) = reply.await else { return false };
+    let Ok(response) = reply.await else { return false };
 
     match response.results.first() {
         Some(failed) if failed.error_code != 0 => {

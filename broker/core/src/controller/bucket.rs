@@ -9,7 +9,6 @@ use prost::{Message, Oneof};
 use rpds::RedBlackTreeMapSync;
 use uuid::Uuid;
 
-use super::Reply;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::uptime::{Uptime, UptimeStep};
@@ -329,10 +328,10 @@ pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> 
     Some(BucketChange::Deleted(deleted).into())
 }
 
-pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Reply) {
+pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Result<(), Rejection>) {
     match change_of(image, edit) {
-        Ok(change) => (vec![change.into()], Reply::Accepted),
-        Err(Rejection { code, message }) => (Vec::new(), Reply::Rejected { code, message }),
+        Ok(change) => (vec![change.into()], Ok(())),
+        Err(rejection) => (Vec::new(), Err(rejection)),
     }
 }
 

@@ -17,7 +17,7 @@ use super::image::{Image, NO_NODE, ResourceType};
 use super::room::Room;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
-use super::{Reply, error_fields, prefix_limits, tiering};
+use super::{error_fields, prefix_limits, tiering};
 use crate::config::declared::group::LETTER_TOPIC;
 use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
 use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};
@@ -138,7 +138,7 @@ pub(super) fn alter(
     request: &AlterConfigsRequest,
     fixed: &Settings,
     free_bytes: usize,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, AlterConfigsResponse) {
     let repeated =
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
@@ -162,7 +162,7 @@ pub(super) fn alter(
         (response.error_code, response.error_message) = collect_changes(verdict, request.validate_only, &mut changes);
         responses.push(response);
     }
-    (changes, Reply::AlterConfigs(AlterConfigsResponse { responses, ..AlterConfigsResponse::default() }))
+    (changes, AlterConfigsResponse { responses, ..AlterConfigsResponse::default() })
 }
 
 /// IncrementalAlterConfigs: changes only the settings that the request names.
@@ -171,7 +171,7 @@ pub(super) fn incremental_alter(
     request: &IncrementalAlterConfigsRequest,
     fixed: &Settings,
     free_bytes: usize,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, IncrementalAlterConfigsResponse) {
     let repeated =
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
@@ -197,7 +197,7 @@ pub(super) fn incremental_alter(
         responses.push(response);
     }
     let response = IncrementalAlterConfigsResponse { responses, ..IncrementalAlterConfigsResponse::default() };
-    (changes, Reply::IncrementalAlterConfigs(response))
+    (changes, response)
 }
 
 /// Returns the changes that give one setting of a resource a value.

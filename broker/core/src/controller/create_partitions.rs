@@ -8,17 +8,17 @@ use highwater_protocol::message::create_partitions_response::CreatePartitionsTop
 use highwater_protocol::message::{CreatePartitionsRequest, CreatePartitionsResponse};
 
 use super::change::{Change, Kind, TopicChange};
+use super::error_fields;
 use super::image::Image;
 use super::placement::{Placement, check_new_partition};
 use super::topics::duplicates;
-use super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 pub(super) fn create(
     image: &Image,
     request: &CreatePartitionsRequest,
     mut placement: Placement<'_>,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, CreatePartitionsResponse) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
     let repeated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
@@ -49,7 +49,7 @@ pub(super) fn create(
     if !changes.is_empty() {
         changes.push(Kind::NextReplica(placement.next_replica).into());
     }
-    (changes, Reply::CreatePartitions(CreatePartitionsResponse { results, ..CreatePartitionsResponse::default() }))
+    (changes, CreatePartitionsResponse { results, ..CreatePartitionsResponse::default() })
 }
 
 /// Rejects partitions that the source of a mirrored topic does not have.

@@ -13,7 +13,7 @@ use super::configs::check_delay;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{check_absent, check_free_name, check_name, duplicates};
-use super::{Reply, error_fields, prefix_limits, tiering};
+use super::{error_fields, prefix_limits, tiering};
 use crate::config::declared::broker::{
     DEFAULT_REPLICATION_FACTOR, NUM_PARTITIONS, OFFSETS_TOPIC_NUM_PARTITIONS, OFFSETS_TOPIC_REPLICATION_FACTOR,
     OFFSETS_TOPIC_SEGMENT_BYTES, TRANSACTION_STATE_LOG_NUM_PARTITIONS, TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
@@ -43,7 +43,7 @@ pub(super) fn create(
     ids: &[Uuid],
     fixed: &Settings,
     placement: Placement<'_>,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, CreateTopicsResponse) {
     create_all(image, request, ids, fixed, placement, |name| {
         check_name(image, name)?;
         image.check_not_restoring()
@@ -93,7 +93,7 @@ fn create_all(
     fixed: &Settings,
     mut placement: Placement<'_>,
     check_name: impl Fn(&str) -> Result<(), Rejection>,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, CreateTopicsResponse) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
     let repeated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
@@ -133,7 +133,7 @@ fn create_all(
     if !changes.is_empty() {
         changes.push(Kind::NextReplica(placement.next_replica).into());
     }
-    (changes, Reply::CreateTopics(CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() }))
+    (changes, CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() })
 }
 
 impl Image {
@@ -172,7 +172,7 @@ pub(super) fn create_coordinator_topic(
     id: Uuid,
     fixed: &Settings,
     placement: Placement<'_>,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, CreateTopicsResponse) {
     let target_replicas = topic.replication_factor.unsigned(fixed) as usize;
     let settings = [
         (CLEANUP_POLICY.name(), "compact".to_owned()),

@@ -10,15 +10,19 @@ use uuid::Uuid;
 
 use super::bucket::remember_deleted;
 use super::change::{Change, Kind};
+use super::error_fields;
 use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
-use super::{Reply, error_fields};
 use crate::config::declared::topic::DELETE_PROTECTION;
 use crate::rejection::Rejection;
 
 /// Deletes topics. A topic that appears repeated, by name or by id, is not deleted and gets one result, because it is not
 /// clear which one was meant.
-pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestamp) -> (Vec<Change>, Reply) {
+pub(super) fn delete(
+    image: &Image,
+    request: &DeleteTopicsRequest,
+    now: Timestamp,
+) -> (Vec<Change>, DeleteTopicsResponse) {
     let by_name = request.topic_names.iter().map(|name| (Some(name.as_str()), Uuid::nil()));
     let by_either = request.topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id));
     let named: Vec<(Option<&str>, Uuid)> = by_name.chain(by_either).collect();
@@ -78,7 +82,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestam
         }
         responses.push(response);
     }
-    (changes, Reply::DeleteTopics(DeleteTopicsResponse { responses, ..DeleteTopicsResponse::default() }))
+    (changes, DeleteTopicsResponse { responses, ..DeleteTopicsResponse::default() })
 }
 
 impl Image {

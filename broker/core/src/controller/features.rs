@@ -13,8 +13,8 @@ use highwater_protocol::message::update_features_response::UpdatableFeatureResul
 use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
 use super::change::{Change, FeatureChange, Kind, LevelsChange};
+use super::error_fields;
 use super::image::{Broker, Image};
-use super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 /// The formats of peer messages and of files. Data stays in its format, so this level cannot be lowered.
@@ -193,7 +193,7 @@ pub fn raise_to_base_level() -> UpdateFeaturesRequest {
 }
 
 /// UpdateFeatures: makes all updates, or none.
-pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Change>, Reply) {
+pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Change>, UpdateFeaturesResponse) {
     let mut response = UpdateFeaturesResponse { error_message: None, ..UpdateFeaturesResponse::default() };
     let mut levels = image.features.clone();
 
@@ -206,7 +206,7 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
             );
             (response.error_code, response.error_message) =
                 error_fields(Rejection::new(ErrorCode::InvalidUpdateVersion, message));
-            return (Vec::new(), Reply::UpdateFeatures(response));
+            return (Vec::new(), response);
         }
         levels.insert(update.feature.clone(), update.max_version_level);
     }
@@ -216,7 +216,7 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
         response.results.push(UpdatableFeatureResult { feature, error_code: 0, error_message: None });
     }
     if request.validate_only {
-        return (Vec::new(), Reply::UpdateFeatures(response));
+        return (Vec::new(), response);
     }
 
     let mut changes = Vec::new();
@@ -226,7 +226,7 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
             changes.push(finalized(name, *level));
         }
     }
-    (changes, Reply::UpdateFeatures(response))
+    (changes, response)
 }
 
 fn check_update(image: &Image, levels: &BTreeMap<String, i16>, update: &FeatureUpdateKey) -> Result<(), String> {

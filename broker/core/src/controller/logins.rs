@@ -8,7 +8,7 @@ use rpds::RedBlackTreeMapSync;
 
 use super::change::{Change, Kind};
 use super::image::Image;
-use super::{Reply, rejected};
+use super::rejected;
 use crate::rejection::Rejection;
 
 /// Most logins, and their bytes.
@@ -194,22 +194,22 @@ impl Logins {
     }
 }
 
-pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp) -> (Vec<Change>, Reply) {
+pub(super) fn start(image: &Image, login: StoredLogin, now: Timestamp) -> (Vec<Change>, Result<(), Rejection>) {
     let displaced = match image.logins.displaced_by(&login, now) {
         Ok(displaced) => displaced,
         Err(rejection) => return (Vec::new(), rejected(rejection)),
     };
     let mut changes: Vec<Change> = displaced.into_iter().map(|id| Kind::LoginEnded(id).into()).collect();
     changes.push(Kind::Login(login).into());
-    (changes, Reply::Accepted)
+    (changes, Ok(()))
 }
 
-pub(super) fn update(image: &Image, update: LoginUpdate) -> (Vec<Change>, Reply) {
+pub(super) fn update(image: &Image, update: LoginUpdate) -> (Vec<Change>, Result<(), Rejection>) {
     if image.logins.updated(&update).is_none() {
         let message = "the login has ended, or another node renews it".to_owned();
         return (Vec::new(), rejected(Rejection::new(ErrorCode::InvalidUpdateVersion, message)));
     }
-    (vec![Kind::LoginUpdated(update).into()], Reply::Accepted)
+    (vec![Kind::LoginUpdated(update).into()], Ok(()))
 }
 
 pub(super) fn end(image: &Image, id: Vec<u8>) -> Vec<Change> {

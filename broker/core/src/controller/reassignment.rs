@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::change::{Change, Kind, TopicChange};
 use super::image::{Image, Partition, Topic};
 use super::placement::{FreeMemory, check_nodes};
-use super::{Reply, error_fields, prefix_limits};
+use super::{error_fields, prefix_limits};
 use crate::rejection::Rejection;
 
 /// The assignment of a partition, as Kafka shows it.
@@ -93,7 +93,7 @@ pub(super) fn alter(
     image: &Image,
     request: &AlterPartitionReassignmentsRequest,
     memory: &FreeMemory,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, AlterPartitionReassignmentsResponse) {
     let mut added_replicas = BTreeMap::new();
     let mut moved: BTreeMap<(Uuid, i32), Partition> = BTreeMap::new();
     let mut next_replica = image.next_replica;
@@ -139,7 +139,7 @@ pub(super) fn alter(
         responses,
         ..AlterPartitionReassignmentsResponse::default()
     };
-    (changes, Reply::AlterPartitionReassignments(response))
+    (changes, response)
 }
 
 /// Counts the replicas that a move adds to each node, unless one of those nodes lacks the memory.

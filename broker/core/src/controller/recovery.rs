@@ -10,7 +10,6 @@ use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
-use super::Reply;
 use super::bucket::Beginning;
 use super::change::{Change, Command, Kind};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
@@ -25,19 +24,24 @@ const SKIPPED_IDS: u32 = 1_000_000;
 const SKIPPED_TERMS: u64 = 1_000_000;
 
 /// Notes that an operator has chosen a replica. It reports the end of its log next.
-pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
+pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Result<(), Rejection>) {
     match chosen(image, topic_id, index, raft_id) {
-        Ok(partition) if Some(&partition) == image.partition(topic_id, index) => (Vec::new(), Reply::Accepted),
-        Ok(partition) => (vec![partition.changed(topic_id)], Reply::Accepted),
-        Err(Rejection { code, message }) => (Vec::new(), Reply::Rejected { code, message }),
+        Ok(partition) if Some(&partition) == image.partition(topic_id, index) => (Vec::new(), Ok(())),
+        Ok(partition) => (vec![partition.changed(topic_id)], Ok(())),
+        Err(rejection) => (Vec::new(), Err(rejection)),
     }
 }
 
 /// Lets a partition start again without records.
-pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
+pub(super) fn recover_empty(
+    image: &Image,
+    topic_id: Uuid,
+    index: i32,
+    raft_id: u64,
+) -> (Vec<Change>, Result<(), Rejection>) {
     match begin_again(image, topic_id, index, raft_id, Beginning::default()) {
-        Ok(changes) => (changes, Reply::Accepted),
-        Err(Rejection { code, message }) => (Vec::new(), Reply::Rejected { code, message }),
+        Ok(changes) => (changes, Ok(())),
+        Err(rejection) => (Vec::new(), Err(rejection)),
     }
 }
 

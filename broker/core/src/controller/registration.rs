@@ -7,7 +7,7 @@ use super::change::{Change, Kind};
 use super::features::{NODE_LIST_LEVEL, Supported};
 use super::image::{Broker, Image, Listener, Partition, ReplicaId};
 use super::placement::{AvoidedNodes, initial_partition};
-use super::{Reply, missing_replicas, operations};
+use super::{Registered, missing_replicas, operations};
 use crate::rejection::Rejection;
 
 /// Replica number of all initial voters of the controller's Raft group.
@@ -55,9 +55,13 @@ impl Registration {
 }
 
 /// Registers a broker: a new one, one that has restarted, or one that has restarted with an empty disk.
-pub(super) fn register(image: &Image, registration: &Registration, avoided: &AvoidedNodes) -> (Vec<Change>, Reply) {
-    if let Err(Rejection { code, message }) = check(image, registration) {
-        return (Vec::new(), Reply::Rejected { code, message });
+pub(super) fn register(
+    image: &Image,
+    registration: &Registration,
+    avoided: &AvoidedNodes,
+) -> (Vec<Change>, Result<Registered, Rejection>) {
+    if let Err(rejection) = check(image, registration) {
+        return (Vec::new(), Err(rejection));
     }
 
     let mut changes = Vec::new();
@@ -100,7 +104,7 @@ pub(super) fn register(image: &Image, registration: &Registration, avoided: &Avo
     if joined.has_formats(NODE_LIST_LEVEL) {
         changes.extend(operations::registered(&joined, registration, known.is_none()));
     }
-    (changes, Reply::Registered { cluster_id, controllers })
+    (changes, Ok(Registered { cluster_id, controllers }))
 }
 
 /// Returns why a broker cannot register, and what to do.

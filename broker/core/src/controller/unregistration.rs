@@ -5,17 +5,17 @@ use highwater_protocol::message::{UnregisterBrokerRequest, UnregisterBrokerRespo
 use uuid::Uuid;
 
 use super::change::{Change, Kind};
+use super::error_fields;
 use super::image::Image;
-use super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 /// Removes a broker, also from the controller's Raft group.
-pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (Vec<Change>, Reply) {
+pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (Vec<Change>, UnregisterBrokerResponse) {
     let node_id = request.broker_id;
     let mut response = UnregisterBrokerResponse::default();
     if let Err(rejection) = check(image, node_id) {
         (response.error_code, response.error_message) = error_fields(rejection);
-        return (Vec::new(), Reply::UnregisterBroker(response));
+        return (Vec::new(), response);
     }
 
     let mut changes = vec![Kind::BrokerRemoved(node_id).into()];
@@ -28,7 +28,7 @@ pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (V
         let mut next_replica = image.next_replica;
         changes.push(group.moved_to(&others, &mut next_replica).changed(Uuid::nil()));
     }
-    (changes, Reply::UnregisterBroker(response))
+    (changes, response)
 }
 
 /// Rejects a running broker, which would just continue, and a broker with replicas, which its partitions would lack.

@@ -32,7 +32,7 @@ mod place;
 mod record_memory;
 mod records;
 mod report;
-mod requests;
+pub mod requests;
 mod share;
 mod transactional;
 mod uncommitted;

@@ -16,7 +16,7 @@
 mod connections;
 mod decide;
 pub(crate) mod partition;
-mod requests;
+pub mod requests;
 mod soft;
 mod state;
 pub(crate) mod verification;
@@ -33,7 +33,7 @@ use prost::Message;
 pub use self::connections::Connection;
 use self::connections::Connections;
 use self::decide::TxnVerdict;
-pub use self::requests::{Description, Reply, Request};
+pub use self::requests::{Description, ProducerReply, RECONNECT, Reply, Request};
 use self::soft::{TxnSoftState, WaitingRequest};
 use self::state::{Transaction, TxnPhase};
 use crate::effect::{Effect, WriteMarker, WriteMarkers};

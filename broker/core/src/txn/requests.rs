@@ -1,4 +1,4 @@
-//! Requests of the txn machine, and their replies.
+//! Requests to the coordinator of a transactional id, each with the type of its reply.
 
 use std::sync::Arc;
 
@@ -11,74 +11,91 @@ use super::Connection;
 use super::state::TxnPhase;
 use crate::effect::ListedPartition;
 use crate::producer::ProducerIdAndEpoch;
+use crate::typed_request::{ErasedRequest, FromReply, TypedRequest, declare_requests};
 
-/// A request to the coordinator of a transactional id.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Request {
-    /// InitProducerId: get a producer id and epoch that nobody else has.
-    Init {
-        /// The transactional id.
-        id: Arc<str>,
-        /// `transaction.timeout.ms` of the producer.
-        timeout_ms: i32,
-        /// The producer that the client had before, if it names it.
-        producer: Option<ProducerIdAndEpoch>,
-        /// An unused producer id. Without it, the reply may be [`Reply::NeedsProducerId`].
-        unused_id: Option<i64>,
-    },
-    /// Add partitions to the transaction, and begin one if none is open.
-    Add {
-        /// The transactional id.
-        id: Arc<str>,
-        /// The producer.
-        producer: ProducerIdAndEpoch,
-        /// The partitions.
-        partitions: Vec<ListedPartition>,
-        /// Whether the client gets a new epoch with every transaction.
-        renews_epoch: bool,
-    },
-    /// Check that a partition belongs to the open transaction.
-    Verify {
-        /// The transactional id.
-        id: Arc<str>,
-        /// The producer.
-        producer: ProducerIdAndEpoch,
-        /// Topic id and partition number.
-        partition: (Uuid, i32),
-    },
-    /// EndTxn: commit or abort the transaction.
-    End {
-        /// The transactional id.
-        id: Arc<str>,
-        /// The producer.
-        producer: ProducerIdAndEpoch,
-        /// The result.
-        result: Marker,
-        /// Whether the client gets a new epoch with the reply.
-        renews_epoch: bool,
-        /// An unused producer id. Without it, the reply may be [`Reply::NeedsProducerId`].
-        unused_id: Option<i64>,
-    },
-    /// Partitions have the marker of a transaction, or no longer exist.
-    MarkersWritten {
-        /// The transactional id.
-        id: Arc<str>,
-        /// The decision that the marker belongs to.
-        decision: DecisionNumber,
-        /// Topic ids and partition numbers.
-        partitions: Vec<(Uuid, i32)>,
-    },
-    /// DescribeTransactions, for one id.
-    Describe(Arc<str>),
-    /// ListTransactions.
-    List,
-    /// List the transactions that are open, or wait for markers.
-    ListUnfinished,
-    /// A client's request, with the connection on which it came. The reply may be [`Reply::OutdatedConnection`].
-    OnConnection(Connection, Box<Request>),
+/// The error of a request that has to be repeated on a new connection. No client gets it.
+pub const RECONNECT: ErrorCode = ErrorCode::NetworkException;
+
+declare_requests! {
+    /// A request to the coordinator of a transactional id.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub enum Request -> Reply {
+        /// InitProducerId: get a producer id and epoch that nobody else has.
+        Init {
+            /// The transactional id.
+            id: Arc<str>,
+            /// `transaction.timeout.ms` of the producer.
+            timeout_ms: i32,
+            /// The producer that the client had before, if it names it.
+            producer: Option<ProducerIdAndEpoch>,
+            /// An unused producer id. Without it, the reply may be [`ProducerReply::NeedsProducerId`].
+            unused_id: Option<i64>,
+        } -> Result<ProducerReply, ErrorCode>,
+        /// Add partitions to the transaction, and begin one if none is open.
+        Add {
+            /// The transactional id.
+            id: Arc<str>,
+            /// The producer.
+            producer: ProducerIdAndEpoch,
+            /// The partitions.
+            partitions: Vec<ListedPartition>,
+            /// Whether the client gets a new epoch with every transaction.
+            renews_epoch: bool,
+        } -> Result<DecisionNumber, ErrorCode>,
+        /// Check that a partition belongs to the open transaction.
+        Verify {
+            /// The transactional id.
+            id: Arc<str>,
+            /// The producer.
+            producer: ProducerIdAndEpoch,
+            /// Topic id and partition number.
+            partition: (Uuid, i32),
+        } -> Result<DecisionNumber, ErrorCode>,
+        /// EndTxn: commit or abort the transaction.
+        End {
+            /// The transactional id.
+            id: Arc<str>,
+            /// The producer.
+            producer: ProducerIdAndEpoch,
+            /// The result.
+            result: Marker,
+            /// Whether the client gets a new epoch with the reply.
+            renews_epoch: bool,
+            /// An unused producer id. Without it, the reply may be [`ProducerReply::NeedsProducerId`].
+            unused_id: Option<i64>,
+        } -> Result<ProducerReply, ErrorCode>,
+        /// Partitions have the marker of a transaction, or no longer exist.
+        MarkersWritten {
+            /// The transactional id.
+            id: Arc<str>,
+            /// The decision that the marker belongs to.
+            decision: DecisionNumber,
+            /// Topic ids and partition numbers.
+            partitions: Vec<(Uuid, i32)>,
+        } -> (),
+        /// DescribeTransactions, for one id.
+        Describe(id: Arc<str>) -> Result<Description, ErrorCode>,
+        /// ListTransactions.
+        List -> Vec<Description>,
+        /// List the transactions that are open, or wait for markers.
+        ListUnfinished -> Vec<Description>,
+        /// A client's request, with the connection on which it came. The reply may be [`Reply::OutdatedConnection`].
+        /// [`on_connection`] keeps the type of the inner request's reply.
+        OnConnection(connection: Connection, request: Box<Request>) -> Reply,
+    }
 }
 
-/// The reply to a request.
+/// Adds the connection on which a client's request came. The request fails with [`RECONNECT`] if it may be delayed.
+pub fn on_connection<R, T>(connection: Connection, request: R) -> ErasedRequest<Request, R::Reply>
+where
+    R: TypedRequest<Request, Reply = Result<T, ErrorCode>>,
+{
+    let mut request = request.erase();
+    request.any = Request::OnConnection(connection, Box::new(request.any));
+    request
+}
+
+/// Any reply of the coordinator of a transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
     /// The producer to use from now on.
@@ -99,6 +116,67 @@ pub enum Reply {
     Listed(Vec<Description>),
     /// Kafka's error code. Of the producer errors, this is always PRODUCER_FENCED; old clients get another one.
     Rejected(ErrorCode),
+}
+
+/// The reply to a request that may give the client another producer id or epoch.
+pub enum ProducerReply {
+    /// The producer to use from now on.
+    Producer(ProducerIdAndEpoch),
+    /// Nothing was done: repeat the request with an unused producer id.
+    NeedsProducerId,
+}
+
+impl<T: FromReply<Reply>> FromReply<Reply> for Result<T, ErrorCode> {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        match reply {
+            Reply::Rejected(code) => Some(Err(code)),
+            Reply::OutdatedConnection => Some(Err(RECONNECT)),
+            reply => T::from_reply(reply).map(Ok),
+        }
+    }
+}
+
+impl FromReply<Reply> for ProducerReply {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        match reply {
+            Reply::Producer(producer) | Reply::Ended(producer) => Some(Self::Producer(producer)),
+            Reply::NeedsProducerId => Some(Self::NeedsProducerId),
+            _ => None,
+        }
+    }
+}
+
+impl FromReply<Reply> for DecisionNumber {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        let Reply::Verified(began) = reply else { return None };
+        Some(began)
+    }
+}
+
+impl FromReply<Reply> for Description {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        let Reply::Described(description) = reply else { return None };
+        Some(*description)
+    }
+}
+
+impl FromReply<Reply> for Vec<Description> {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        let Reply::Listed(descriptions) = reply else { return None };
+        Some(descriptions)
+    }
+}
+
+impl FromReply<Reply> for () {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        matches!(reply, Reply::Noted).then_some(())
+    }
+}
+
+impl FromReply<Reply> for Reply {
+    fn from_reply(reply: Reply) -> Option<Self> {
+        Some(reply)
+    }
 }
 
 /// A transactional id, for tools.

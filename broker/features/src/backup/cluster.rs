@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use highwater_client::StartFrom;
-use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::restore::{Phase, Step};
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::TaskKind;
@@ -49,7 +49,7 @@ impl Restore {
     /// Gives up a restore that cannot be finished.
     pub async fn cancel(&self) -> Result<Report, Rejection> {
         // It does not wait for its turn, which a restore that hangs would have.
-        ask_controller(&self.shell, Request::no_change()).await?;
+        ask_controller(&self.shell, requests::no_change()).await?;
         let image = self.shell.image();
         if !image.is_restoring() {
             return Err(invalid(

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::summary::Summary;
-use highwater_core::controller::{Reply, Request};
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
@@ -141,16 +141,15 @@ pub(super) async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>,
     }
     let id = shell.node.random_id();
     let fixed = Arc::clone(shell.node.static_config());
-    let reply = ask_controller(shell, Request::CreateOffsetsTopic { id, fixed }).await?;
+    let response = ask_controller(shell, requests::CreateOffsetsTopic { id, fixed }).await?;
     shell.notifiers.reconciler.notify();
     let image = shell.image();
-    match reply {
-        Reply::CreateTopics(response) if image.topic(OFFSETS_TOPIC).is_none() => {
-            let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
-            Err(Rejection::new(ErrorCode::CoordinatorNotAvailable, format!("cannot create {OFFSETS_TOPIC}: {why}")))
-        }
-        _ => Ok(image),
+    if image.topic(OFFSETS_TOPIC).is_none() {
+        let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
+        let message = format!("cannot create {OFFSETS_TOPIC}: {why}");
+        return Err(Rejection::new(ErrorCode::CoordinatorNotAvailable, message));
     }
+    Ok(image)
 }
 
 /// Returns the groups with offsets that the restored partitions have.

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_common::wording::count;
-use highwater_core::controller::Request;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Folder, Holder, Leftovers, Marker, Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
 use super::objects::Index;
 use super::report::Report;
-use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
+use super::{Rejection, Restore, ask_controller, bucket_failed, change_cluster, invalid};
 
 /// How many topics a warning names.
 const EXAMPLES: usize = 3;
@@ -209,7 +209,7 @@ impl Restore {
         for marker in &markers {
             if !marker.topic_id.is_nil() && !image.knows_topic(marker.topic_id) {
                 let edit = BucketEdit::Abandon(marker.topic_id.as_bytes().to_vec());
-                ask_controller(&self.shell, Request::EditBucket(edit)).await?;
+                change_cluster(&self.shell, requests::EditBucket(edit)).await?;
             }
         }
         self.delete_markers(&markers).await?;
@@ -240,7 +240,7 @@ impl Restore {
             }
             let leftovers = Leftovers::list(bucket, &folders).await?;
             // The topic may have got this partition during the listing.
-            if ask_controller(&self.shell, Request::no_change()).await.is_ok() && is_surplus(folder) {
+            if ask_controller(&self.shell, requests::no_change()).await.is_ok() && is_surplus(folder) {
                 leftovers.delete(bucket).await?;
             }
         }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
-use highwater_core::controller::Request;
+use highwater_core::controller::requests;
 use highwater_core::group::SavedGroup;
 use highwater_node::peer::backups::{TaskKind, TaskReport};
 use highwater_node::tiering::{Folder, Ownership};
@@ -72,7 +72,7 @@ async fn back_up(
     let deadline = Instant::now() + within;
     let all_failed = |why: &str| topic_ids.iter().map(|id| (*id, why.to_owned())).collect();
     // A deletion that cannot happen must not keep producers waiting.
-    if !matches!(timeout_at(deadline, ask_controller(shell, Request::no_change())).await, Ok(Ok(_))) {
+    if !matches!(timeout_at(deadline, ask_controller(shell, requests::no_change())).await, Ok(Ok(_))) {
         return all_failed("the controller did not answer");
     }
 

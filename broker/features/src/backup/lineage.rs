@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::bucket::{BucketEdit, History};
+use highwater_core::controller::requests;
 use highwater_core::controller::restore::Step;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{BackupName, Contents, Folder, Garbage, Holder, Marker, SavedGarbage};
@@ -15,7 +15,7 @@ use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::objects::{Index, StateObject, read, state_key};
-use super::{Rejection, ask_controller, bucket_failed, compute, make_step, silent};
+use super::{Rejection, bucket_failed, change_cluster, compute, make_step, silent};
 
 /// What the controller's leader knows about the folder `backup`.
 pub(super) struct Lineage {
@@ -54,7 +54,7 @@ impl Lineage {
         // Another leader would take the command, and then seem to have written this state itself.
         self.confirm_leadership(shell).await?;
         let history = History { number: name.history, saved_state: name.sequence };
-        ask_controller(shell, Request::EditBucket(BucketEdit::Advance(history))).await?;
+        change_cluster(shell, requests::EditBucket(BucketEdit::Advance(history))).await?;
         Ok(name)
     }
 
@@ -89,7 +89,7 @@ impl Lineage {
                 bucket = bucket.url(),
                 "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
             );
-            ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await?;
+            change_cluster(shell, requests::EditBucket(BucketEdit::ShutOut(random()))).await?;
         }
         leave(shell, bucket, newest).await?;
         self.left = Some(newest);
@@ -163,7 +163,7 @@ async fn leave(shell: &Arc<Shell>, bucket: &dyn Bucket, name: BackupName) -> Res
 
     // The holds come before the new history (tiering rule 13).
     hold_differences(shell, bucket, name, left).await.map_err(bucket_failed)?;
-    ask_controller(shell, Request::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
+    change_cluster(shell, requests::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
     make_step(shell, Step::skip_ids(used_ids, random())).await
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use highwater_core::controller::Request;
+use highwater_core::controller::requests;
 use highwater_core::controller::restore::Step;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint, read_owner};
@@ -30,7 +30,7 @@ impl Restore {
     }
 
     /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
-    pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<Request, Rejection> {
+    pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<requests::Restore, Rejection> {
         let image = self.shell.image();
         self.wait_for_own_folder().await?;
         let folder = self.own_folder(id);
@@ -46,7 +46,7 @@ impl Restore {
         // It needs no pin: only the partition's own leader deletes there, and not before it is restored.
         plan.save(&*self.bucket, folder).await.map_err(bucket_failed)?;
         let step = Step::partition(id, raft_id, plan.beginning(image.is_tiered(name)));
-        Ok(Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
+        Ok(requests::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
     }
 
     /// A folder that is not mounted must not pass for a bucket without a backup.

@@ -36,8 +36,9 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::Step;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Ownership, RestorePoint, read_owner};
 use highwater_protocol::api::ApiKey;
@@ -91,7 +92,7 @@ impl Restore {
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
     async fn take_turn(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
         let turn = self.shell.backups.turn.lock().await;
-        ask_controller(&self.shell, Request::no_change()).await?;
+        ask_controller(&self.shell, requests::no_change()).await?;
         Ok(turn)
     }
 
@@ -131,21 +132,31 @@ impl Restore {
 
 /// Has the controller make a step. Afterwards this node's image has it.
 pub async fn make_step(shell: &Arc<Shell>, step: Step) -> Result<(), Rejection> {
-    ask_controller(shell, Request::Restore(Box::new(step), Arc::clone(shell.node.static_config()))).await?;
+    change_cluster(shell, requests::Restore(Box::new(step), Arc::clone(shell.node.static_config()))).await?;
     shell.notifiers.reconciler.notify();
     Ok(())
 }
 
-async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<Reply, Rejection> {
-    let audited = OwnChanges::new(&shell.audit, AUDIT_CLIENT, ApiKey::RestoreBackup, shell.image().summarize(&request));
+/// Has the controller make a change, which the audit log records.
+async fn change_cluster(
+    shell: &Arc<Shell>,
+    request: impl TypedRequest<Request, Reply = Result<(), Rejection>>,
+) -> Result<(), Rejection> {
+    let request = request.erase();
+    let changes = shell.image().summarize(request.as_any());
+    let audited = OwnChanges::new(&shell.audit, AUDIT_CLIENT, ApiKey::RestoreBackup, changes);
+
+    let reply = ask_controller(shell, request).await?;
+    audited.finish(&reply);
+    reply
+}
+
+/// Returns the controller's reply to a command, or an error if it does not answer.
+async fn ask_controller<R: TypedRequest<Request>>(shell: &Arc<Shell>, request: R) -> Result<R::Reply, Rejection> {
     let mut actions = Actions::default();
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
-    match reply.await.inspect(|reply| audited.finish(reply)) {
-        Ok(Reply::Rejected { code, message }) => Err(Rejection::new(code, message)),
-        Ok(reply) => Ok(reply),
-        Err(_) => Err(silent("the controller")),
-    }
+    reply.await.map_err(|_| silent("the controller"))
 }
 
 /// Whether a topic has `remote.log.copy.disable=true`.

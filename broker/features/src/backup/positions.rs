@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::subscriptions::Subscription;
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_core::queue::Origin;
@@ -17,7 +17,7 @@ use super::last_backup::{LastBackupObject, last_backup_key};
 use super::objects::{Index, read};
 use super::partitions::{Survey, TopicSource};
 use super::report::Report;
-use super::{Rejection, Restore, ask_controller};
+use super::{Rejection, Restore, change_cluster};
 
 /// A last backup that is further from the deletion than this is from an earlier attempt.
 const LAST_BACKUP_AGE_MS: u64 = 120_000;
@@ -144,7 +144,7 @@ impl Restore {
             }
             subscription.is_paused = true;
             subscription.revision += 1;
-            ask_controller(&self.shell, Request::PutSubscription(Box::new(subscription))).await?;
+            change_cluster(&self.shell, requests::PutSubscription(Box::new(subscription))).await?;
         }
         Ok(())
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use highwater_core::controller::Request;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::{Holder, Marker, Ownership};
 use highwater_protocol::error_code::ErrorCode;
@@ -18,7 +18,7 @@ use super::ancestors::NewerBackup;
 use super::limits::{RESTORE_REQUESTS, RESTORE_RETRY_TIME};
 use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
-use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
+use super::{Rejection, Restore, bucket_failed, change_cluster, invalid};
 
 impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
@@ -49,7 +49,7 @@ impl Restore {
             self.begin_history(&image).await?;
         }
 
-        ask_controller(&self.shell, Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
+        change_cluster(&self.shell, requests::EditBucket(BucketEdit::TakeOver(random()))).await?;
         self.wait_for_all_folders().await?;
 
         // A restored cluster holds its manifests until it has taken over (tiering rule 14).
@@ -117,7 +117,7 @@ impl Restore {
         let index = Index::list(&*self.bucket, image.cluster_id).await.map_err(bucket_failed)?;
         let highest = index.states.last().map_or(0, |name| name.history).max(image.bucket.history.number);
         let edit = BucketEdit::begin_history(highest.saturating_add(1));
-        ask_controller(&self.shell, Request::EditBucket(edit)).await.map(drop)
+        change_cluster(&self.shell, requests::EditBucket(edit)).await
     }
 
     /// Returns the time of the old cluster's newest backup when this one was restored.

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_core::config::declared::topic::{RETENTION_BYTES, RETENTION_MS};
-use highwater_core::controller::Request;
 use highwater_core::controller::backup::{SavedState, SavedTopic, UsedIds};
 use highwater_core::controller::bucket::{Beginning, BucketEdit};
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::restore::Step;
 use highwater_node::peer::backups::TaskKind;
 use highwater_node::tiering::RestorePoint;
@@ -24,7 +24,7 @@ use super::positions::Positions;
 use super::report::{Report, ReportedTopic, time};
 use super::tasks::{Task, partitions_of};
 use super::times::{Evidence, Reaches};
-use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
+use super::{Rejection, Restore, bucket_failed, change_cluster, compute, invalid, make_step};
 
 /// Most topics of the same name that an error lists.
 const LISTED_CANDIDATES: usize = 10;
@@ -112,7 +112,7 @@ impl Restore {
             self.wait_for_own_folder().await?;
             if image.bucket.deleted.contains_key(&source.topic_id) {
                 let edit = BucketEdit::Keep(source.topic_id.as_bytes().to_vec());
-                ask_controller(&self.shell, Request::EditBucket(edit)).await?;
+                change_cluster(&self.shell, requests::EditBucket(edit)).await?;
             }
         }
 

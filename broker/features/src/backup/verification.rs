@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use highwater_common::wording::count;
-use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport};
 
@@ -19,7 +19,7 @@ impl Restore {
         let shell = &self.shell;
         // Without a controller, the partitions can still be backed up. The report then names the rest.
         if shell.node.controller_node().is_some() {
-            ask_controller(shell, Request::no_change()).await?;
+            ask_controller(shell, requests::no_change()).await?;
         }
         let image = shell.image();
         let has_backups = shell.node.remote_config().backup_ms.is_some();

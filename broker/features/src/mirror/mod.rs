@@ -18,10 +18,12 @@ mod token;
 use std::sync::Arc;
 
 use highwater_core::controller::mirrors::{Action, Edit, Mirror};
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::CreateTopicsResponse;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::OwnChanges;
@@ -33,18 +35,24 @@ pub use self::source::Source;
 /// How the client id of a mirror begins. A source of our own then sends the batches as it stores them.
 pub const CLIENT_ID_PREFIX: &str = "highwater-mirror-";
 
-/// Has the controller change a mirror. Completes once this node's image includes the result.
-pub async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {
-    let request = Request::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));
+/// Has the controller change a mirror. Completes once this node's image includes the result. An action that
+/// copies topics gets a result for each of them.
+pub async fn edit(
+    shell: &Arc<Shell>,
+    mirror: &Mirror,
+    action: Action,
+) -> Result<Option<CreateTopicsResponse>, Rejection> {
+    let request = requests::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));
+    let request = request.erase();
     let client = format!("mirror:{}", mirror.name);
-    let audited = OwnChanges::new(&shell.audit, &client, ApiKey::AlterMirrors, shell.image().summarize(&request));
+    let audited =
+        OwnChanges::new(&shell.audit, &client, ApiKey::AlterMirrors, shell.image().summarize(request.as_any()));
 
     let mut actions = Actions::default();
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match reply.await.inspect(|reply| audited.finish(reply)) {
-        Ok(Reply::Rejected { code, message }) => Err(Rejection::new(code, message)),
-        Ok(reply) => Ok(reply),
+        Ok(reply) => reply,
         Err(why) => Err(Rejection::new(
             ErrorCode::NotController,
             format!("the controller does not answer ({why}): see `highwater cluster health`"),

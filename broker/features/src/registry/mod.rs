@@ -16,8 +16,8 @@ pub mod write;
 
 use std::sync::Arc;
 
-use highwater_core::controller::Request;
 use highwater_core::controller::registry::{Code, Definition, RegistryError};
+use highwater_core::controller::requests;
 use highwater_schema::Schema;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
@@ -33,7 +33,7 @@ pub use self::rights::Reader;
 /// Waits until the image has all that the controller had committed at the call. Returns false if it does not answer in time.
 pub async fn catch_up(shell: &Arc<Shell>) -> bool {
     let mut actions = Actions::default();
-    let reply = shell.ask_controller(Request::no_change(), CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(requests::no_change(), CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     matches!(timeout(REGISTRY_CATCH_UP, reply).await, Ok(Ok(_)))
 }

@@ -6,7 +6,7 @@ use highwater_core::config::declared::broker::REGISTRY_MAX_BYTES;
 use highwater_core::controller::registry::{
     Action, CONFLICT, Code, Configuration, Deletion, Edit, Registry, RegistryError, SubjectName, SubjectSettings,
 };
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
@@ -175,11 +175,11 @@ async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, Regist
     let shell = &reader.shell;
     let resource = format!("subject:{}", edit.subject);
     let mut actions = Actions::default();
-    let reply = shell.ask_controller(Request::EditRegistry(Box::new(edit)), CONTROLLER_WAIT * 2, &mut actions);
+    let reply = shell.ask_controller(requests::EditRegistry(Box::new(edit)), CONTROLLER_WAIT * 2, &mut actions);
     actions.run(&shell.notifiers);
     let failure = match tokio::time::timeout(CONTROLLER_WAIT, reply).await {
-        Ok(Ok(Reply::Accepted)) => None,
-        Ok(Ok(Reply::Rejected { code: CONFLICT, .. })) => return Ok(false),
+        Ok(Ok(Ok(()))) => None,
+        Ok(Ok(Err(rejection))) if rejection.code == CONFLICT => return Ok(false),
         _ => Some("unknown, because the controller has not answered"),
     };
 

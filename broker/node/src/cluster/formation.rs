@@ -172,7 +172,7 @@ impl Formation {
         let request = if self.joining.is_none() || self.unanswered >= UNANSWERED_LIMIT {
             PeerRequest::Introduction(true)
         } else {
-            PeerRequest::Controller(forward::encode(&Request::RegisterBroker(self.registration.clone())).into())
+            PeerRequest::Controller(forward::encode(Request::RegisterBroker(self.registration.clone())).into())
         };
         RequestEnvelope { request: Some(request) }.encode_to_vec().into()
     }

@@ -26,7 +26,7 @@ impl Node {
         }
         if image.brokers_below_base_level().next().is_none() {
             // The image will show the result. Until it does, the next periodic task asks again.
-            drop(self.ask_controller(Request::UpdateFeatures(raise_to_base_level()), clock, outbox));
+            drop(self.send_to_controller(Request::UpdateFeatures(raise_to_base_level()), clock, outbox));
         }
     }
 

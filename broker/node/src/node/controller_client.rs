@@ -8,7 +8,9 @@ use bytes::Bytes;
 use highwater_core::controller::features::BASE_LEVEL;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::registration::Registration;
-use highwater_core::controller::{AvoidedNodes, Reply as Controlled, Request, forward};
+use highwater_core::controller::{AvoidedNodes, Registered, Reply as Controlled, Request, forward, requests};
+use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Index;
 use prost::Message;
@@ -22,11 +24,12 @@ use crate::node::Node;
 use crate::node::effects::PendingResponse;
 use crate::peer::messages::{self, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 use crate::replica::replies::Reply;
+use crate::replica::typed_reply::TypedReply;
 
 /// The state of this node's registration, which it repeats until the image contains it.
 #[derive(Default)]
 pub(crate) struct RegistrationState {
-    reply: Option<Reply<Controlled>>,
+    reply: Option<TypedReply<Controlled, Result<Registered, Rejection>>>,
     /// The last rejection that was logged.
     rejection: String,
     /// The cluster continues without this directory, so the registration can never succeed.
@@ -41,9 +44,20 @@ impl RegistrationState {
 }
 
 impl Node {
-    /// Sends a request to the controller's leader, on this node or another. If there is no leader, the request is
+    /// Sends a command to the controller's leader, and returns its reply in the type that the command declares. If
+    /// there is no leader, the command is rejected and the caller retries.
+    pub(crate) fn ask_controller<R: TypedRequest<Request>>(
+        &self,
+        request: R,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> TypedReply<Controlled, R::Reply> {
+        TypedReply::new(self.send_to_controller(request.into_any(), clock, outbox))
+    }
+
+    /// Sends any request to the controller's leader, on this node or another. If there is no leader, the request is
     /// rejected and the caller retries.
-    pub fn ask_controller(&self, request: Request, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Controlled> {
+    pub fn send_to_controller(&self, request: Request, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Controlled> {
         match self.leader(Uuid::nil(), 0) {
             Some(leader) if leader.node_id != self.identity.node_id => {
                 let context = Arc::clone(&self.context);
@@ -52,7 +66,7 @@ impl Node {
                     context.controller_commit.fetch_max(controlled.committed, Ordering::AcqRel);
                     forward::decode_reply(&controlled.reply).ok()
                 };
-                self.ask_leader(leader, PeerRequest::Controller(forward::encode(&request).into()), read, outbox)
+                self.ask_leader(leader, PeerRequest::Controller(forward::encode(request).into()), read, outbox)
             }
             _ => self.submit_to_controller(request, clock, outbox),
         }
@@ -243,7 +257,7 @@ impl Node {
         }
 
         let RegistrationState { reply, rejection, is_excluded } = &mut *self.registration.lock();
-        if let Some(Ok(Controlled::Rejected { code, message })) = reply.as_mut().and_then(Reply::try_take)
+        if let Some(Ok(Err(Rejection { code, message }))) = reply.as_mut().and_then(TypedReply::try_take)
             && *rejection != message
         {
             tracing::error!(reason = message, "node registration rejected");
@@ -258,7 +272,7 @@ impl Node {
         *reply = if self.context.progress.may_vote() && !self.is_registered() {
             let incarnation = self.context.heartbeats.incarnation;
             let registration = self.identity.registration(&self.options, incarnation);
-            Some(self.ask_controller(Request::RegisterBroker(registration), clock, outbox))
+            Some(self.ask_controller(requests::RegisterBroker(registration), clock, outbox))
         } else {
             None
         };

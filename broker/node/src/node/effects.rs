@@ -17,7 +17,7 @@ use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_core::queue::StoreRequest;
 use highwater_core::txn;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{DecisionNumber, PartitionId};
+use highwater_protocol::ids::PartitionId;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
@@ -210,20 +210,16 @@ impl Node {
         let id = request.transactional_id.as_str().into();
         let producer = request.producer();
         let partition = request.listed_partition();
-        let request = if request.adds {
-            txn::Request::Add { id, producer, partitions: vec![partition], renews_epoch: true }
+        let reply = if request.adds {
+            let add = txn::requests::Add { id, producer, partitions: vec![partition], renews_epoch: true };
+            coordinator.ask(add, clock, outbox)
         } else {
-            txn::Request::Verify { id, producer, partition: (partition.topic_id, partition.partition) }
+            let verify = txn::requests::Verify { id, producer, partition: (partition.topic_id, partition.partition) };
+            coordinator.ask(verify, clock, outbox)
         };
-        let reply = coordinator.submit(request, clock, outbox);
 
         Box::pin(async move {
-            let answer: Result<DecisionNumber, ErrorCode> = match reply.await {
-                Ok(txn::Reply::Verified(began)) => Ok(began),
-                Ok(txn::Reply::Rejected(code)) => Err(code),
-                Ok(other) => unreachable!("unexpected reply to a question about a partition: {other:?}"),
-                Err(_) => Err(ErrorCode::NotCoordinator),
-            };
+            let answer = reply.await.unwrap_or(Err(ErrorCode::NotCoordinator));
             PeerResponse::Verified(VerifyResponse::new(answer))
         })
     }

@@ -1,6 +1,6 @@
 //! Reads and sets the offsets of all groups of a coordinator, on whichever node it leads.
 
-use highwater_core::group::{self, Restored, SavedGroup};
+use highwater_core::group::{Restored, SavedGroup, requests};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use uuid::Uuid;
 
@@ -45,44 +45,48 @@ impl Node {
             return Box::pin(async { PeerResponse::Groups(GroupsResponse::default()) });
         };
 
-        let mut replies = Vec::new();
+        let mut origins = None;
+        let mut backup = None;
         if !origins_of.is_empty() {
-            let request = group::Request::DescribeOrigins(origins_of);
-            replies.push((String::new(), coordinator.submit(request, clock, outbox)));
+            origins = Some(coordinator.ask(requests::DescribeOrigins(origins_of), clock, outbox));
         } else if !topic_ids.is_empty() {
-            let request =
-                group::Request::BackUpTopics(topic_ids.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect());
-            replies.push((String::new(), coordinator.submit(request, clock, outbox)));
+            let topic_ids = topic_ids.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
+            backup = Some(coordinator.ask(requests::BackUpTopics(topic_ids), clock, outbox));
         } else if restored.is_empty() && copied.is_empty() && resumed.is_empty() {
-            replies.push((String::new(), coordinator.submit(group::Request::BackUp, clock, outbox)));
+            backup = Some(coordinator.ask(requests::BackUp, clock, outbox));
         }
+
+        let mut replies = Vec::new();
         for group in restored {
-            replies.push((group.id.clone(), coordinator.submit(group::Request::Restore(group), clock, outbox)));
+            replies.push((group.id.clone(), coordinator.ask(requests::Restore(group), clock, outbox)));
         }
         for group in resumed {
-            replies.push((group.id.clone(), coordinator.submit(group::Request::Resume(group), clock, outbox)));
+            replies.push((group.id.clone(), coordinator.ask(requests::Resume(group), clock, outbox)));
         }
         for group in copied {
-            replies.push((group.id.clone(), coordinator.submit(group::Request::Copy(group), clock, outbox)));
+            replies.push((group.id.clone(), coordinator.ask(requests::Copy(group), clock, outbox)));
         }
 
         Box::pin(async move {
             let mut response = GroupsResponse { is_complete: true, ..GroupsResponse::default() };
+            if let Some(reply) = origins {
+                let origins = reply.await;
+                response.is_complete = origins.is_ok();
+                for (id, origin) in origins.unwrap_or_default() {
+                    response.groups.push(SavedGroup { id, share_origin: Some(origin.into()), offsets: Vec::new() });
+                }
+            }
+            if let Some(reply) = backup {
+                match reply.await {
+                    Ok(groups) => response.groups = groups,
+                    Err(_) => response.is_complete = false,
+                }
+            }
             for (id, reply) in replies {
                 match reply.await {
-                    Ok(group::Reply::BackedUp(groups)) => response.groups = groups,
-                    Ok(group::Reply::DescribeOrigins(origins)) => {
-                        for (id, origin) in origins {
-                            response.groups.push(SavedGroup {
-                                id,
-                                share_origin: Some(origin.into()),
-                                offsets: Vec::new(),
-                            });
-                        }
-                    }
-                    Ok(group::Reply::Restored(Restored::Done)) => {}
-                    Ok(group::Reply::Restored(Restored::Taken)) => response.taken.push(id),
-                    Ok(group::Reply::Restored(Restored::Moved)) => response.moved.push(id),
+                    Ok(Restored::Done) => {}
+                    Ok(Restored::Taken) => response.taken.push(id),
+                    Ok(Restored::Moved) => response.moved.push(id),
                     _ => response.is_complete = false,
                 }
             }

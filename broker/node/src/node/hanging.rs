@@ -55,11 +55,8 @@ impl Node {
         let mut replies = Vec::new();
         for coordinator in self.txns().into_iter().filter(|coordinator| coordinator.serving().is_some()) {
             let partition = coordinator.key().partition;
-            let reply = coordinator.submit(txn::Request::ListUnfinished, clock, outbox);
-            replies.push(reply.map(move |reply| match reply {
-                Ok(txn::Reply::Listed(unfinished)) => Some((partition, unfinished)),
-                _ => None,
-            }));
+            let reply = coordinator.ask(txn::requests::ListUnfinished, clock, outbox);
+            replies.push(reply.map(move |unfinished| Some((partition, unfinished.ok()?))));
         }
         join_all(replies).map(|replies| replies.into_iter().flatten().collect())
     }
@@ -118,8 +115,8 @@ impl Node {
             let reply = replica.submit(data::Request::AbortHanging(hanging), clock, outbox);
             (replica.key().clone(), async { Ok(reply.await? == data::Reply::MarkerWritten) }.boxed())
         } else if let Some(replica) = self.group(topic_id, partition) {
-            let reply = replica.submit(group::Request::AbortHanging(hanging), clock, outbox);
-            (replica.key().clone(), async { Ok(reply.await? == group::Reply::MarkerWritten) }.boxed())
+            let reply = replica.ask(group::requests::AbortHanging(hanging), clock, outbox);
+            (replica.key().clone(), reply.boxed())
         } else {
             return Reply::rejected(ReplicaError::Closing).boxed();
         };

@@ -113,7 +113,7 @@ impl Node {
                 tracing::warn!(node_id = broker.node_id, "fencing an unreachable node");
                 let node_id = broker.node_id;
                 let directory_id = broker.directory_id;
-                drop(self.ask_controller(Request::Fence { node_id, directory_id }, clock, outbox));
+                drop(self.send_to_controller(Request::Fence { node_id, directory_id }, clock, outbox));
             }
         }
     }
@@ -129,7 +129,7 @@ impl Node {
             let wanted = WantedMembers { voters, learners: Vec::new() };
             if led.change_membership(&wanted, outbox) {
                 let request = Request::MembershipReported { topic_id, partition, voters: wanted.voters };
-                drop(self.ask_controller(request, clock, outbox));
+                drop(self.send_to_controller(request, clock, outbox));
             }
         }
     }
@@ -149,7 +149,7 @@ impl Node {
         let is_changing = !group.joining.is_empty() || !group.leaving.is_empty();
         if is_done && is_changing {
             let request = Request::MembershipReported { topic_id: Uuid::nil(), partition: 0, voters: all.collect() };
-            drop(self.ask_controller(request, clock, outbox));
+            drop(self.send_to_controller(request, clock, outbox));
         }
 
         if !image.has_base_level() {
@@ -189,14 +189,14 @@ impl Node {
                 && let Some(known) = image.partition(topic_id, partition)
                 && (!known.log_ends.contains(&end) || known.lacks_majority() || known.recovers_from == raft_id)
             {
-                drop(self.ask_controller(Request::WithdrawReplica { topic_id, partition, end }, clock, outbox));
+                drop(self.send_to_controller(Request::WithdrawReplica { topic_id, partition, end }, clock, outbox));
                 continue;
             }
 
             let leader = self.leader(topic_id, partition).map(|leader| leader.node_id);
             let is_led = leader.is_some_and(|leader| leader != self.identity.node_id && self.is_alive(leader));
             if is_led && !has_conflict && self.check_space().is_ok() {
-                drop(self.ask_controller(Request::ReplaceReplica { topic_id, partition, raft_id }, clock, outbox));
+                drop(self.send_to_controller(Request::ReplaceReplica { topic_id, partition, raft_id }, clock, outbox));
             }
         }
     }

@@ -35,7 +35,7 @@ impl Node {
         });
         if !ends.is_empty() {
             let request = controller::Request::EditMirror(Box::new(Edit::ended(ends)), self.static_config().clone());
-            drop(self.ask_controller(request, clock, outbox));
+            drop(self.send_to_controller(request, clock, outbox));
         }
 
         if promotions.asked.is_empty() && promotions.next_round <= clock.now {

@@ -240,13 +240,13 @@ impl Node {
             && let Some(topic) = image.topic(OFFSETS_TOPIC)
             && let Some(coordinator) = self.group(topic.id, coordinator_partition(topic, &first.id.group))
         {
-            pending = Some(coordinator.submit(group::Request::StoreQueues(requests), clock, outbox));
+            pending = Some(coordinator.ask(group::requests::StoreQueues(requests), clock, outbox));
         }
 
         Box::pin(async move {
             let mut answers = Vec::new();
             if let Some(pending) = pending
-                && let Ok(group::Reply::QueuesStored(stored)) = pending.await
+                && let Ok(stored) = pending.await
             {
                 answers = stored;
             }

@@ -45,6 +45,7 @@ mod slow_disk;
 pub(crate) mod status;
 mod tick_pace;
 pub(crate) mod tiering;
+pub(crate) mod typed_reply;
 pub(crate) mod unpersisted_readies;
 pub(crate) mod unstable_bytes;
 pub(crate) mod view;

@@ -7,6 +7,7 @@ use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, LeaderContext, Machine, Outcome, Until, Wait};
+use highwater_core::typed_request::{AnyRequest, TypedRequest};
 use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
@@ -18,6 +19,7 @@ use crate::error::ReplicaError;
 use crate::peer::effects::PendingEffect;
 use crate::replica::held::Hold;
 use crate::replica::replies::{Condition, Reply};
+use crate::replica::typed_reply::TypedReply;
 use crate::replica::{Inner, Replica};
 
 impl<M: Machine> Replica<M> {
@@ -27,8 +29,17 @@ impl<M: Machine> Replica<M> {
         self.decide(request, Hold::UntilDone, clock, outbox)
     }
 
-    /// The same if further requests are about to follow, so that their batches can be written together. The caller has to
-    /// call [`Self::write_held`] after the last one.
+    /// Submits a request to the machine, and returns its reply in the type that the request declares.
+    pub fn ask<R>(self: &Arc<Self>, request: R, clock: Clock, outbox: &mut dyn Outbox) -> TypedReply<M::Reply, R::Reply>
+    where
+        M::Request: AnyRequest,
+        R: TypedRequest<M::Request>,
+    {
+        TypedReply::new(self.submit(request.into_any(), clock, outbox))
+    }
+
+    /// Submits a request that others are about to follow, so that their batches can be written together. The caller has
+    /// to call [`Self::write_held`] after the last one.
     pub fn submit_and_hold(
         self: &Arc<Self>,
         request: M::Request,

@@ -128,11 +128,9 @@ impl Job {
 
     /// Submits a request to the controller, which has to lead on this node.
     pub(super) async fn edit_bucket(&self, edit: BucketEdit) -> Result<(), JobError> {
-        let request = controller::Request::EditBucket(edit);
-        match self.call(|node, clock, outbox| node.controller().submit(request, clock, outbox)).await.await? {
-            controller::Reply::Accepted => Ok(()),
-            _ => Err(JobError::Interrupted),
-        }
+        let request = controller::requests::EditBucket(edit);
+        let reply = self.call(|node, clock, outbox| node.controller().ask(request, clock, outbox)).await;
+        reply.await?.map_err(|_| JobError::Interrupted)
     }
 
     /// Waits until a further large upload may run. All jobs are polled again after each step of one of them.

@@ -245,7 +245,9 @@ fn must_untier(leader: &LeadingReplica) -> bool {
 /// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule 7).
 async fn untier(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     // The reply tells this node how far the controller's log is committed.
-    job.call(|node, clock, outbox| node.ask_controller(controller::Request::no_change(), clock, outbox)).await.await?;
+    job.call(|node, clock, outbox| node.send_to_controller(controller::Request::no_change(), clock, outbox))
+        .await
+        .await?;
     let node = &job.node;
     let mut is_current = node.image_includes(node.told_index());
     let config = node.image().topic_config(&leader.replica.key().topic, node.identity.node_id, node.static_config());

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::controller::bucket::BucketEdit;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_core::manifest::Row;
 use highwater_protocol::ids::Offset;
 
@@ -224,9 +224,9 @@ impl Lineage {
         if number <= self.history(job) {
             return Ok(());
         }
-        let request = Request::EditBucket(BucketEdit::begin_history(number));
+        let request = requests::EditBucket(BucketEdit::begin_history(number));
         let reply = job.call(|node, clock, outbox| node.ask_controller(request, clock, outbox)).await;
-        if reply.await? != Reply::Accepted {
+        if reply.await?.is_err() {
             return Err(JobError::Interrupted);
         }
         self.history = number;

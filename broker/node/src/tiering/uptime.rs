@@ -71,7 +71,7 @@ pub(super) fn step_ms(job: &Job) -> u64 {
 /// is cut off from the controller may be days old.
 pub(super) async fn confirmed_uptime(job: &Job) -> Option<Uptime> {
     let deadline = job.clock().now.after_ms(UPTIME_CONFIRMATION_MS);
-    let reply = job.call(|node, clock, outbox| node.ask_controller(Request::no_change(), clock, outbox)).await;
+    let reply = job.call(|node, clock, outbox| node.send_to_controller(Request::no_change(), clock, outbox)).await;
     let mut confirmation = pin!(async {
         reply.await.ok()?;
         // The reply tells this node how far the controller's log is committed.

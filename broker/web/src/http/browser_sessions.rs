@@ -11,8 +11,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
 use highwater_client::embedded::{Target, call};
 use highwater_core::controller::logins::{LoginUpdate, Renewal, StoredLogin};
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
 use highwater_protocol::user_group::TokenGroups;
@@ -128,7 +129,7 @@ impl BrowserSessions {
 
         let mut cookies = Vec::new();
         let can_store = shell.node.controller_node().is_some();
-        if can_store && matches!(self.store(shell, Request::StartLogin(stored.clone())).await, Some(Reply::Accepted)) {
+        if can_store && matches!(self.store(shell, requests::StartLogin(stored.clone())).await, Some(Ok(()))) {
             let value = format!("{}.{}", secret.0, shell.image().position.index);
             cookies.push(Cookie::ClusterSession.set(shell, request, &value, lifetime));
         } else {
@@ -150,7 +151,7 @@ impl BrowserSessions {
     /// Like [`Self::end`], for a session of another browser.
     pub(super) async fn end_by_id(&self, shell: &Arc<Shell>, id: &[u8]) -> Result<(), HttpError> {
         let is_shared = shell.image().logins.get(id).is_some();
-        if is_shared && !matches!(self.store(shell, Request::EndLogin(id.to_vec())).await, Some(Reply::Accepted)) {
+        if is_shared && self.store(shell, requests::EndLogin(id.to_vec())).await.is_none() {
             let message = "the controller did not confirm the logout: try again once a majority of the nodes runs, or delete the cookie";
             return Err(HttpError::new(ErrorCode::RequestTimedOut, message));
         }
@@ -213,15 +214,15 @@ impl BrowserSessions {
         if shell.image().logins.get(&update.id).is_none() {
             return if shell.own_logins.lock().update(&update) { Ok(()) } else { Err(NotUpdated::Outdated) };
         }
-        match self.store(shell, Request::UpdateLogin(update)).await {
-            Some(Reply::Accepted) => Ok(()),
-            Some(_) => Err(NotUpdated::Outdated),
+        match self.store(shell, requests::UpdateLogin(update)).await {
+            Some(Ok(())) => Ok(()),
+            Some(Err(_)) => Err(NotUpdated::Outdated),
             None => Err(NotUpdated::NoController),
         }
     }
 
     /// Returns the controller's reply, if it comes in time.
-    async fn store(&self, shell: &Arc<Shell>, request: Request) -> Option<Reply> {
+    async fn store<R: TypedRequest<Request>>(&self, shell: &Arc<Shell>, request: R) -> Option<R::Reply> {
         let reply = async {
             let _turn = self.writes.acquire().await;
             let mut actions = Actions::default();

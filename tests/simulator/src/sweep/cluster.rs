@@ -120,7 +120,7 @@ impl Cluster {
         let pending = self.world.visit(host, |node, clock, effects| {
             let fixed = Arc::clone(node.static_config());
             let request = Request::CreateTopics { request, ids: vec![id], fixed };
-            Some(Box::pin(node.ask_controller(request, clock, effects)))
+            Some(Box::pin(node.send_to_controller(request, clock, effects)))
         });
         let reply = self.world.response(pending)?;
 

@@ -239,7 +239,7 @@ impl World {
             } else {
                 Request::CreateTransactionsTopic { id: node.random_id(), fixed }
             };
-            node.ask_controller(request, clock, effects)
+            node.send_to_controller(request, clock, effects)
         });
         self.creating = begun.map(|reply| (reply, self.now_us));
         Ok(())

@@ -108,7 +108,7 @@ impl World {
         let operation = plan(node, &NodeUsage::joined(&answers)).map_err(Violation)?;
         let moves = operation.moves().len();
         let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
-            drop(node.ask_controller(Request::Operate(operation), clock, effects));
+            drop(node.send_to_controller(Request::Operate(operation), clock, effects));
         };
         self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
         Ok(moves)

@@ -82,7 +82,7 @@ impl World {
             ..AlterPartitionReassignmentsRequest::default()
         };
         let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
-            drop(node.ask_controller(Request::AlterPartitionReassignments(request), clock, effects));
+            drop(node.send_to_controller(Request::AlterPartitionReassignments(request), clock, effects));
         };
         self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
     }

@@ -108,8 +108,9 @@ impl World {
         let raft_id = image.partition(place.0, place.1).and_then(|found| found.raft_id_on(self.nodes[host]));
         let (topic_id, partition) = place;
         let request = Request::RecoverPartition { topic_id, partition, raft_id: raft_id.unwrap_or_default() };
-        let visit =
-            move |node: &Arc<Node>, clock, effects: &mut Effects| drop(node.ask_controller(request, clock, effects));
+        let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
+            drop(node.send_to_controller(request, clock, effects))
+        };
         self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
     }
 }

@@ -15,7 +15,7 @@ impl World {
     /// Sends a request for the controller to a host.
     pub fn ask_through(&mut self, host: usize, request: Request) -> PendingRequest<Reply> {
         self.ask(host, Late::Read, move |node, clock, effects| {
-            Some(Box::pin(node.ask_controller(request, clock, effects)))
+            Some(Box::pin(node.send_to_controller(request, clock, effects)))
         })
     }
 

@@ -119,7 +119,7 @@ impl World {
     /// Asks the controller, and waits for its reply.
     pub fn control(&mut self, request: Request) -> Result<Reply, Violation> {
         let host = self.controller()?;
-        let reply = self.with(host, |node, clock, effects| node.ask_controller(request, clock, effects));
+        let reply = self.with(host, |node, clock, effects| node.send_to_controller(request, clock, effects));
         self.live(MOMENT_MS)?;
         reply
             .and_then(|reply| reply.now_or_never()?.ok())

@@ -94,7 +94,7 @@ impl World {
     pub fn acknowledge_from_page_cache(&mut self) -> Result<(), Violation> {
         let Some(host) = self.any() else { return Ok(()) };
         self.with(host, |node, clock, effects| {
-            drop(node.ask_controller(alter_topic(node, "topic0", &[("flush.mode", "os")]), clock, effects));
+            drop(node.send_to_controller(alter_topic(node, "topic0", &[("flush.mode", "os")]), clock, effects));
         });
         self.live(1000)
     }
@@ -119,7 +119,7 @@ impl World {
         let Some(host) = self.any() else { return };
         self.with(host, |node, clock, effects| {
             let fixed = Arc::clone(node.static_config());
-            drop(node.ask_controller(
+            drop(node.send_to_controller(
                 Request::CreateTopics { request, ids: vec![node.random_id()], fixed },
                 clock,
                 effects,

@@ -22,7 +22,7 @@ impl World {
         let Some(host) = self.any() else { return Ok(()) };
         let request = self.administrator.request();
         let pending = self.ask(host, Late::Unread, move |node, clock, effects| {
-            Some(Box::pin(node.ask_controller(request, clock, effects)))
+            Some(Box::pin(node.send_to_controller(request, clock, effects)))
         });
         self.administrator.pending = Some(pending);
         Ok(())
@@ -37,7 +37,7 @@ impl World {
             }
             let request = first_password(FIRST_USER, host as u64);
             let visit = move |node: &Arc<_>, clock, effects: &mut Effects| {
-                drop(highwater_node::Node::ask_controller(node, request, clock, effects));
+                drop(highwater_node::Node::send_to_controller(node, request, clock, effects));
             };
             self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
         }

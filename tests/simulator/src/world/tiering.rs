@@ -83,7 +83,7 @@ impl World {
             let Some(host) = self.any() else { return };
             let settings = if is_wanted { tiered.clone() } else { UNTIERED.to_vec() };
             let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
-                drop(node.ask_controller(alter_topic(node, topic, &settings), clock, effects));
+                drop(node.send_to_controller(alter_topic(node, topic, &settings), clock, effects));
             };
             self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
         }

@@ -7,8 +7,9 @@ use highwater_protocol::wire::{Reader, Writer};
 
 use super::error::ForwardError;
 
-/// Returns the version in which the messages of an API key are sent.
-pub(super) fn version(key: ApiKey) -> i16 {
+/// Returns the version in which the messages of an API key are sent. It is evaluated at compile time, so a key that
+/// is forwarded and missing here fails the build.
+pub(super) const fn version(key: ApiKey) -> i16 {
     match key {
         ApiKey::CreateTopics => 7,
         ApiKey::DeleteTopics => 6,
@@ -21,21 +22,21 @@ pub(super) fn version(key: ApiKey) -> i16 {
         ApiKey::CreateAcls | ApiKey::DeleteAcls => 3,
         ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers | ApiKey::AlterLimits | ApiKey::AlterUserGroups => 0,
         ApiKey::AlterClientQuotas => 1,
-        other => unreachable!("{} is not forwarded to the controller", other.name()),
+        _ => panic!("add the version in which this API key is forwarded to the controller"),
     }
 }
 
-pub(super) fn written<M: KafkaMessage>(message: &M) -> Vec<u8> {
+pub(in crate::controller) fn written<M: KafkaMessage>(message: &M) -> Vec<u8> {
     let mut writer = Writer::new();
     message
-        .encode(&mut writer, version(M::KEY))
+        .encode(&mut writer, const { version(M::KEY) })
         .expect("the version has all fields of a request from a client, and of its response");
     writer.into_bytes().into()
 }
 
-pub(super) fn read<M: KafkaMessage>(bytes: &[u8]) -> Result<M, ForwardError> {
+pub(in crate::controller) fn read<M: KafkaMessage>(bytes: &[u8]) -> Result<M, ForwardError> {
     let mut reader = Reader::new(BytesMut::from(bytes));
-    let message = M::decode(&mut reader, version(M::KEY))?;
+    let message = M::decode(&mut reader, const { version(M::KEY) })?;
     reader.finish()?;
     Ok(message)
 }

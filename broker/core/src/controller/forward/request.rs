@@ -1,9 +1,9 @@
-//! Requests to the controller as bytes.
+//! The payload with which each command is forwarded. Its tag is in `requests.rs` of the controller.
 
 use std::sync::Arc;
 
 use highwater_protocol::message::{CreateTopicsRequest, DeleteTopicsRequest, UpdateFeaturesRequest};
-use prost::{Message, Oneof};
+use prost::Message;
 use uuid::Uuid;
 
 use super::error::ForwardError;
@@ -20,91 +20,50 @@ use crate::controller::restore::Step;
 use crate::controller::security::ClusterSecret;
 use crate::controller::security::credentials::{Credential, CredentialEdit};
 use crate::controller::subscriptions::{DeletedSubscription, Subscription, SubscriptionChange};
-use crate::controller::{Request, mirrors};
+use crate::controller::{mirrors, requests};
 
-#[derive(Clone, PartialEq, Message)]
-struct ForwardedRequest {
-    #[prost(
-        oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 33, 35, 36, 37, 38"
-    )]
-    kind: Option<RequestKind>,
+/// How a command travels to the controller's leader.
+pub(in crate::controller) trait Forward: Sized {
+    /// Returns the payload. It leaves out new ids and the settings of this process.
+    fn encode(self) -> Vec<u8>;
+
+    /// Reads the payload, and takes what it leaves out from `receiver`.
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError>;
 }
 
-#[derive(Clone, PartialEq, Oneof)]
-enum RequestKind {
-    #[prost(message, tag = "1")]
-    RegisterBroker(BrokerRegistration),
-    #[prost(message, tag = "2")]
-    Fence(SilentBroker),
-    #[prost(message, tag = "3")]
-    MembershipReported(ReportedVoters),
-    #[prost(bytes, tag = "4")]
-    CreateTopics(Vec<u8>),
-    #[prost(message, tag = "5")]
-    CreateOffsetsTopic(()),
-    #[prost(message, tag = "6")]
-    DeleteTopics(TopicDeletion),
-    #[prost(bytes, tag = "7")]
-    CreatePartitions(Vec<u8>),
-    #[prost(bytes, tag = "8")]
-    AlterConfigs(Vec<u8>),
-    #[prost(bytes, tag = "9")]
-    IncrementalAlterConfigs(Vec<u8>),
-    #[prost(message, tag = "10")]
-    AllocateProducerIds(()),
-    #[prost(bytes, tag = "11")]
-    AlterPartitionReassignments(Vec<u8>),
-    #[prost(bytes, tag = "12")]
-    UnregisterBroker(Vec<u8>),
-    #[prost(message, tag = "13")]
-    UpdateFeatures(FeatureUpdates),
-    #[prost(message, tag = "14")]
-    ReplaceReplica(PartitionReplica),
-    #[prost(message, tag = "15")]
-    WithdrawReplica(WithdrawnReplica),
-    #[prost(message, tag = "16")]
-    RecoverPartition(PartitionReplica),
-    #[prost(bytes, tag = "17")]
-    CreateAcls(Vec<u8>),
-    #[prost(bytes, tag = "18")]
-    DeleteAcls(Vec<u8>),
-    #[prost(message, tag = "19")]
-    AlterCredentials(CredentialEdits),
-    #[prost(message, tag = "20")]
-    CreateSecret(SecretChange),
-    #[prost(bytes, tag = "21")]
-    AlterQuotas(Vec<u8>),
-    #[prost(message, tag = "22")]
-    CreateTransactionsTopic(()),
-    #[prost(message, tag = "23")]
-    Operate(ForwardedOperation),
-    #[prost(message, tag = "24")]
-    RecoverEmpty(PartitionReplica),
-    #[prost(message, tag = "25")]
-    PutSubscription(Box<SubscriptionChange>),
-    #[prost(message, tag = "26")]
-    DeleteSubscription(DeletedSubscription),
-    #[prost(message, tag = "27")]
-    EditRegistry(Box<Edit>),
-    #[prost(message, tag = "28")]
-    EditBucket(ForwardedBucketEdit),
-    #[prost(message, tag = "29")]
-    Restore(Box<Step>),
-    #[prost(bytes, tag = "30")]
-    ImportUsers(Vec<u8>),
-    #[prost(message, tag = "31")]
-    EditMirror(Box<mirrors::Edit>),
-    #[prost(bytes, tag = "33")]
-    AlterLimits(Vec<u8>),
-    #[prost(bytes, tag = "35")]
-    AlterUserGroups(Vec<u8>),
-    #[prost(message, tag = "36")]
-    StartLogin(StoredLogin),
-    #[prost(bytes, tag = "37")]
-    EndLogin(Vec<u8>),
-    #[prost(message, tag = "38")]
-    UpdateLogin(LoginUpdate),
+/// What the node that receives a forwarded command adds to it.
+pub(in crate::controller) struct Receiver<'a> {
+    /// Returns a new id.
+    pub(super) draw_id: &'a mut dyn FnMut() -> Uuid,
+    /// The settings that this process was started with.
+    pub(super) fixed: &'a Arc<Settings>,
+}
+
+/// Implements [`Forward`] for commands that consist of one request of Kafka's protocol.
+macro_rules! forward_as_kafka_message {
+    ($($name:ident,)*) => {$(
+        impl Forward for requests::$name {
+            fn encode(self) -> Vec<u8> {
+                written(&self.0)
+            }
+
+            fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+                read(payload).map(Self)
+            }
+        }
+    )*};
+}
+
+forward_as_kafka_message! {
+    CreatePartitions,
+    AlterPartitionReassignments,
+    UnregisterBroker,
+    CreateAcls,
+    DeleteAcls,
+    AlterQuotas,
+    ImportUsers,
+    AlterLimits,
+    AlterUserGroups,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -202,182 +161,322 @@ struct FeatureUpdates {
     downgrades: Vec<u32>,
 }
 
-/// Encodes a request.
-pub fn encode(request: &Request) -> Vec<u8> {
-    let kind = match request {
-        Request::RegisterBroker(registration) => RequestKind::RegisterBroker(BrokerRegistration {
+impl Forward for requests::RegisterBroker {
+    fn encode(self) -> Vec<u8> {
+        let Self(registration) = self;
+        let message = BrokerRegistration {
             broker: registration.broker().as_change(),
             cluster_id: registration.cluster_id.as_bytes().to_vec(),
-            founders: registration.founders.clone(),
-            peer_address: registration.peer_address.clone(),
+            founders: registration.founders,
+            peer_address: registration.peer_address,
             given_up: registration.given_up,
-        }),
-        Request::Fence { node_id, directory_id } => {
-            RequestKind::Fence(SilentBroker { node_id: *node_id, directory_id: directory_id.as_bytes().to_vec() })
-        }
-        Request::MembershipReported { topic_id, partition, voters } => {
-            RequestKind::MembershipReported(ReportedVoters {
-                topic_id: topic_id.as_bytes().to_vec(),
-                partition: *partition,
-                voters: voters.clone(),
-            })
-        }
-        Request::ReplaceReplica { topic_id, partition, raft_id } => RequestKind::ReplaceReplica(PartitionReplica {
-            topic_id: topic_id.as_bytes().to_vec(),
-            partition: *partition,
-            raft_id: *raft_id,
-        }),
-        Request::RecoverPartition { topic_id, partition, raft_id } => RequestKind::RecoverPartition(PartitionReplica {
-            topic_id: topic_id.as_bytes().to_vec(),
-            partition: *partition,
-            raft_id: *raft_id,
-        }),
-        Request::RecoverEmpty { topic_id, partition, raft_id } => RequestKind::RecoverEmpty(PartitionReplica {
-            topic_id: topic_id.as_bytes().to_vec(),
-            partition: *partition,
-            raft_id: *raft_id,
-        }),
-        Request::WithdrawReplica { topic_id, partition, end } => RequestKind::WithdrawReplica(WithdrawnReplica {
-            topic_id: topic_id.as_bytes().to_vec(),
-            partition: *partition,
-            end: end.as_change(),
-        }),
-        Request::CreateTopics { request, .. } => RequestKind::CreateTopics(written(request)),
-        Request::CreateOffsetsTopic { .. } => RequestKind::CreateOffsetsTopic(()),
-        Request::CreateTransactionsTopic { .. } => RequestKind::CreateTransactionsTopic(()),
-        Request::DeleteTopics(request) => RequestKind::DeleteTopics(TopicDeletion {
-            request: written(request),
-            topic_names: request.topic_names.clone(),
-        }),
-        Request::CreatePartitions(request) => RequestKind::CreatePartitions(written(request)),
-        Request::AlterConfigs(request, _) => RequestKind::AlterConfigs(written(request)),
-        Request::IncrementalAlterConfigs(request, _) => RequestKind::IncrementalAlterConfigs(written(request)),
-        Request::AllocateProducerIds => RequestKind::AllocateProducerIds(()),
-        Request::AlterPartitionReassignments(request) => RequestKind::AlterPartitionReassignments(written(request)),
-        Request::UnregisterBroker(request) => RequestKind::UnregisterBroker(written(request)),
-        Request::UpdateFeatures(request) => RequestKind::UpdateFeatures(updates(request)),
-        Request::CreateAcls(request) => RequestKind::CreateAcls(written(request)),
-        Request::DeleteAcls(request) => RequestKind::DeleteAcls(written(request)),
-        Request::AlterCredentials(edits) => {
-            RequestKind::AlterCredentials(CredentialEdits { edits: edits.iter().map(forwarded_edit).collect() })
-        }
-        Request::AlterUserGroups(request) => RequestKind::AlterUserGroups(written(request)),
-        Request::StartLogin(login) => RequestKind::StartLogin(login.clone()),
-        Request::UpdateLogin(update) => RequestKind::UpdateLogin(update.clone()),
-        Request::EndLogin(id) => RequestKind::EndLogin(id.clone()),
-        Request::ImportUsers(request) => RequestKind::ImportUsers(written(request)),
-        Request::AlterQuotas(request) => RequestKind::AlterQuotas(written(request)),
-        Request::CreateSecret(secret) => RequestKind::CreateSecret(secret.as_change()),
-        Request::PutSubscription(subscription) => RequestKind::PutSubscription(Box::new(subscription.as_change())),
-        Request::DeleteSubscription { name, id } => {
-            RequestKind::DeleteSubscription(DeletedSubscription { name: name.clone(), id: id.as_bytes().to_vec() })
-        }
-        Request::EditRegistry(edit) => RequestKind::EditRegistry(edit.clone()),
-        Request::EditBucket(edit) => RequestKind::EditBucket(ForwardedBucketEdit { edit: Some(edit.clone()) }),
-        Request::Restore(step, _) => RequestKind::Restore(step.clone()),
-        Request::EditMirror(edit, _) => RequestKind::EditMirror(edit.clone()),
-        Request::AlterLimits(request) => RequestKind::AlterLimits(written(request)),
-        Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
-    };
-    ForwardedRequest { kind: Some(kind) }.encode_to_vec()
+        };
+        message.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let BrokerRegistration { broker, cluster_id, founders, peer_address, given_up } =
+            BrokerRegistration::decode(payload)?;
+        let Broker { node_id, directory_id, incarnation, rack, listeners, supported, .. } = Broker::from_change(broker);
+        Ok(Self(Registration {
+            node_id,
+            directory_id,
+            incarnation,
+            cluster_id: uuid_of(&cluster_id),
+            rack,
+            listeners,
+            peer_address,
+            given_up,
+            founders,
+            supported,
+        }))
+    }
 }
 
-/// Decodes the request of another broker. `draw_id` returns new ids; `fixed` are the settings that this process was started
-/// with.
-pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Settings>) -> Result<Request, ForwardError> {
-    Ok(match ForwardedRequest::decode(bytes)?.kind.ok_or(ForwardError::Unknown)? {
-        RequestKind::RegisterBroker(registration) => {
-            let Broker { node_id, directory_id, incarnation, rack, listeners, supported, .. } =
-                Broker::from_change(registration.broker);
-            let cluster_id = uuid_of(&registration.cluster_id);
-            let founders = registration.founders;
-            Request::RegisterBroker(Registration {
-                node_id,
-                directory_id,
-                incarnation,
-                cluster_id,
-                rack,
-                listeners,
-                peer_address: registration.peer_address,
-                given_up: registration.given_up,
-                founders,
-                supported,
-            })
+impl Forward for requests::Fence {
+    fn encode(self) -> Vec<u8> {
+        SilentBroker { node_id: self.node_id, directory_id: self.directory_id.as_bytes().to_vec() }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let SilentBroker { node_id, directory_id } = SilentBroker::decode(payload)?;
+        Ok(Self { node_id, directory_id: uuid_of(&directory_id) })
+    }
+}
+
+impl Forward for requests::MembershipReported {
+    fn encode(self) -> Vec<u8> {
+        let Self { topic_id, partition, voters } = self;
+        ReportedVoters { topic_id: topic_id.as_bytes().to_vec(), partition, voters }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let ReportedVoters { topic_id, partition, voters } = ReportedVoters::decode(payload)?;
+        Ok(Self { topic_id: uuid_of(&topic_id), partition, voters })
+    }
+}
+
+impl Forward for requests::CreateTopics {
+    fn encode(self) -> Vec<u8> {
+        written(&self.request)
+    }
+
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let request: CreateTopicsRequest = read(payload)?;
+        let ids = request.topics.iter().map(|_| (receiver.draw_id)()).collect();
+        Ok(Self { request, ids, fixed: Arc::clone(receiver.fixed) })
+    }
+}
+
+impl Forward for requests::CreateOffsetsTopic {
+    fn encode(self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn decode(_: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self { id: (receiver.draw_id)(), fixed: Arc::clone(receiver.fixed) })
+    }
+}
+
+impl Forward for requests::DeleteTopics {
+    fn encode(self) -> Vec<u8> {
+        let Self(request) = self;
+        TopicDeletion { request: written(&request), topic_names: request.topic_names }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let deletion = TopicDeletion::decode(payload)?;
+        let mut request: DeleteTopicsRequest = read(&deletion.request)?;
+        request.topic_names = deletion.topic_names;
+        Ok(Self(request))
+    }
+}
+
+impl Forward for requests::AlterConfigs {
+    fn encode(self) -> Vec<u8> {
+        written(&self.0)
+    }
+
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(read(payload)?, Arc::clone(receiver.fixed)))
+    }
+}
+
+impl Forward for requests::IncrementalAlterConfigs {
+    fn encode(self) -> Vec<u8> {
+        written(&self.0)
+    }
+
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(read(payload)?, Arc::clone(receiver.fixed)))
+    }
+}
+
+impl Forward for requests::AllocateProducerIds {
+    fn encode(self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn decode(_: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self)
+    }
+}
+
+impl Forward for requests::UpdateFeatures {
+    fn encode(self) -> Vec<u8> {
+        updates(&self.0).encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let updates = FeatureUpdates::decode(payload)?;
+        let mut request: UpdateFeaturesRequest = read(&updates.request)?;
+        for (position, update) in (0..).zip(&mut request.feature_updates) {
+            update.allow_downgrade = updates.downgrades.contains(&position);
         }
-        RequestKind::Fence(broker) => {
-            Request::Fence { node_id: broker.node_id, directory_id: uuid_of(&broker.directory_id) }
-        }
-        RequestKind::MembershipReported(group) => Request::MembershipReported {
-            topic_id: uuid_of(&group.topic_id),
-            partition: group.partition,
-            voters: group.voters,
-        },
-        RequestKind::ReplaceReplica(PartitionReplica { topic_id, partition, raft_id }) => {
-            Request::ReplaceReplica { topic_id: uuid_of(&topic_id), partition, raft_id }
-        }
-        RequestKind::RecoverPartition(PartitionReplica { topic_id, partition, raft_id }) => {
-            Request::RecoverPartition { topic_id: uuid_of(&topic_id), partition, raft_id }
-        }
-        RequestKind::RecoverEmpty(PartitionReplica { topic_id, partition, raft_id }) => {
-            Request::RecoverEmpty { topic_id: uuid_of(&topic_id), partition, raft_id }
-        }
-        RequestKind::WithdrawReplica(WithdrawnReplica { topic_id, partition, end }) => {
-            Request::WithdrawReplica { topic_id: uuid_of(&topic_id), partition, end: LogEnd::from_change(end) }
-        }
-        RequestKind::CreateTopics(bytes) => {
-            let request: CreateTopicsRequest = read(&bytes)?;
-            let ids = request.topics.iter().map(|_| draw_id()).collect();
-            Request::CreateTopics { request, ids, fixed: Arc::clone(fixed) }
-        }
-        RequestKind::CreateOffsetsTopic(()) => Request::CreateOffsetsTopic { id: draw_id(), fixed: Arc::clone(fixed) },
-        RequestKind::CreateTransactionsTopic(()) => {
-            Request::CreateTransactionsTopic { id: draw_id(), fixed: Arc::clone(fixed) }
-        }
-        RequestKind::DeleteTopics(deletion) => {
-            let mut request: DeleteTopicsRequest = read(&deletion.request)?;
-            request.topic_names = deletion.topic_names;
-            Request::DeleteTopics(request)
-        }
-        RequestKind::CreatePartitions(bytes) => Request::CreatePartitions(read(&bytes)?),
-        RequestKind::AlterConfigs(bytes) => Request::AlterConfigs(read(&bytes)?, Arc::clone(fixed)),
-        RequestKind::IncrementalAlterConfigs(bytes) => {
-            Request::IncrementalAlterConfigs(read(&bytes)?, Arc::clone(fixed))
-        }
-        RequestKind::AllocateProducerIds(()) => Request::AllocateProducerIds,
-        RequestKind::AlterPartitionReassignments(bytes) => Request::AlterPartitionReassignments(read(&bytes)?),
-        RequestKind::UnregisterBroker(bytes) => Request::UnregisterBroker(read(&bytes)?),
-        RequestKind::UpdateFeatures(updates) => {
-            let mut request: UpdateFeaturesRequest = read(&updates.request)?;
-            for (position, update) in (0..).zip(&mut request.feature_updates) {
-                update.allow_downgrade = updates.downgrades.contains(&position);
-            }
-            Request::UpdateFeatures(request)
-        }
-        RequestKind::CreateAcls(bytes) => Request::CreateAcls(read(&bytes)?),
-        RequestKind::DeleteAcls(bytes) => Request::DeleteAcls(read(&bytes)?),
-        RequestKind::AlterCredentials(CredentialEdits { edits }) => {
-            Request::AlterCredentials(edits.into_iter().map(received_edit).collect())
-        }
-        RequestKind::AlterUserGroups(bytes) => Request::AlterUserGroups(read(&bytes)?),
-        RequestKind::StartLogin(login) => Request::StartLogin(login),
-        RequestKind::UpdateLogin(update) => Request::UpdateLogin(update),
-        RequestKind::EndLogin(id) => Request::EndLogin(id),
-        RequestKind::ImportUsers(bytes) => Request::ImportUsers(read(&bytes)?),
-        RequestKind::AlterQuotas(bytes) => Request::AlterQuotas(read(&bytes)?),
-        RequestKind::Operate(forwarded) => Request::Operate(forwarded.operation.ok_or(ForwardError::Unknown)?),
-        RequestKind::PutSubscription(change) => Request::PutSubscription(Box::new(Subscription::from_change(*change))),
-        RequestKind::DeleteSubscription(DeletedSubscription { name, id }) => {
-            Request::DeleteSubscription { name, id: uuid_of(&id) }
-        }
-        RequestKind::EditRegistry(edit) => Request::EditRegistry(edit),
-        RequestKind::EditBucket(forwarded) => Request::EditBucket(forwarded.edit.ok_or(ForwardError::Unknown)?),
-        RequestKind::Restore(step) => Request::Restore(step, Arc::clone(fixed)),
-        RequestKind::EditMirror(edit) => Request::EditMirror(edit, Arc::clone(fixed)),
-        RequestKind::AlterLimits(bytes) => Request::AlterLimits(read(&bytes)?),
-        RequestKind::CreateSecret(change) => {
-            Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
-        }
-    })
+        Ok(Self(request))
+    }
+}
+
+impl Forward for requests::ReplaceReplica {
+    fn encode(self) -> Vec<u8> {
+        let Self { topic_id, partition, raft_id } = self;
+        PartitionReplica { topic_id: topic_id.as_bytes().to_vec(), partition, raft_id }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let PartitionReplica { topic_id, partition, raft_id } = PartitionReplica::decode(payload)?;
+        Ok(Self { topic_id: uuid_of(&topic_id), partition, raft_id })
+    }
+}
+
+impl Forward for requests::WithdrawReplica {
+    fn encode(self) -> Vec<u8> {
+        let Self { topic_id, partition, end } = self;
+        WithdrawnReplica { topic_id: topic_id.as_bytes().to_vec(), partition, end: end.as_change() }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let WithdrawnReplica { topic_id, partition, end } = WithdrawnReplica::decode(payload)?;
+        Ok(Self { topic_id: uuid_of(&topic_id), partition, end: LogEnd::from_change(end) })
+    }
+}
+
+impl Forward for requests::RecoverPartition {
+    fn encode(self) -> Vec<u8> {
+        let Self { topic_id, partition, raft_id } = self;
+        PartitionReplica { topic_id: topic_id.as_bytes().to_vec(), partition, raft_id }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let PartitionReplica { topic_id, partition, raft_id } = PartitionReplica::decode(payload)?;
+        Ok(Self { topic_id: uuid_of(&topic_id), partition, raft_id })
+    }
+}
+
+impl Forward for requests::AlterCredentials {
+    fn encode(self) -> Vec<u8> {
+        CredentialEdits { edits: self.0.iter().map(forwarded_edit).collect() }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let CredentialEdits { edits } = CredentialEdits::decode(payload)?;
+        Ok(Self(edits.into_iter().map(received_edit).collect()))
+    }
+}
+
+impl Forward for requests::CreateSecret {
+    fn encode(self) -> Vec<u8> {
+        self.0.as_change().encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let change = SecretChange::decode(payload)?;
+        ClusterSecret::from_change(&change).map(Self).ok_or(ForwardError::Unknown)
+    }
+}
+
+impl Forward for requests::CreateTransactionsTopic {
+    fn encode(self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    fn decode(_: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self { id: (receiver.draw_id)(), fixed: Arc::clone(receiver.fixed) })
+    }
+}
+
+impl Forward for requests::Operate {
+    fn encode(self) -> Vec<u8> {
+        ForwardedOperation { operation: Some(self.0) }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        ForwardedOperation::decode(payload)?.operation.map(Self).ok_or(ForwardError::Unknown)
+    }
+}
+
+impl Forward for requests::RecoverEmpty {
+    fn encode(self) -> Vec<u8> {
+        let Self { topic_id, partition, raft_id } = self;
+        PartitionReplica { topic_id: topic_id.as_bytes().to_vec(), partition, raft_id }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let PartitionReplica { topic_id, partition, raft_id } = PartitionReplica::decode(payload)?;
+        Ok(Self { topic_id: uuid_of(&topic_id), partition, raft_id })
+    }
+}
+
+impl Forward for requests::PutSubscription {
+    fn encode(self) -> Vec<u8> {
+        self.0.as_change().encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let change = SubscriptionChange::decode(payload)?;
+        Ok(Self(Box::new(Subscription::from_change(change))))
+    }
+}
+
+impl Forward for requests::DeleteSubscription {
+    fn encode(self) -> Vec<u8> {
+        DeletedSubscription { name: self.name, id: self.id.as_bytes().to_vec() }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        let DeletedSubscription { name, id } = DeletedSubscription::decode(payload)?;
+        Ok(Self { name, id: uuid_of(&id) })
+    }
+}
+
+impl Forward for requests::EditRegistry {
+    fn encode(self) -> Vec<u8> {
+        self.0.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(Box::new(Edit::decode(payload)?)))
+    }
+}
+
+impl Forward for requests::EditBucket {
+    fn encode(self) -> Vec<u8> {
+        ForwardedBucketEdit { edit: Some(self.0) }.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        ForwardedBucketEdit::decode(payload)?.edit.map(Self).ok_or(ForwardError::Unknown)
+    }
+}
+
+impl Forward for requests::Restore {
+    fn encode(self) -> Vec<u8> {
+        self.0.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(Box::new(Step::decode(payload)?), Arc::clone(receiver.fixed)))
+    }
+}
+
+impl Forward for requests::EditMirror {
+    fn encode(self) -> Vec<u8> {
+        self.0.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(Box::new(mirrors::Edit::decode(payload)?), Arc::clone(receiver.fixed)))
+    }
+}
+
+impl Forward for requests::StartLogin {
+    fn encode(self) -> Vec<u8> {
+        self.0.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(StoredLogin::decode(payload)?))
+    }
+}
+
+impl Forward for requests::EndLogin {
+    fn encode(self) -> Vec<u8> {
+        self.0
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(payload.to_vec()))
+    }
+}
+
+impl Forward for requests::UpdateLogin {
+    fn encode(self) -> Vec<u8> {
+        self.0.encode_to_vec()
+    }
+
+    fn decode(payload: &[u8], _: &mut Receiver<'_>) -> Result<Self, ForwardError> {
+        Ok(Self(LoginUpdate::decode(payload)?))
+    }
 }
 
 fn forwarded_edit(edit: &CredentialEdit) -> ForwardedEdit {

@@ -1,5 +1,6 @@
 //! Every kind of request and reply survives its encoding.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use highwater_protocol::error_code::ErrorCode;
@@ -11,15 +12,18 @@ use highwater_protocol::testing::Chance;
 use proptest::prelude::*;
 use uuid::Uuid;
 
+use super::envelope::Envelope;
 use super::kafka::version;
 use super::{ForwardError, decode, decode_reply, encode, encode_reply};
 use crate::config::Settings;
+use crate::controller::bucket::BucketEdit;
 use crate::controller::features::Supported;
 use crate::controller::image::{Listener, LogEnd, Partition, ReplicaId, SoleVoter};
 use crate::controller::operations::Operation;
 use crate::controller::registration::Registration;
 use crate::controller::security::credentials::{Credential, CredentialEdit};
 use crate::controller::security::{ClusterSecret, SECRET_BYTES};
+use crate::controller::subscriptions::Subscription;
 use crate::controller::{Reply, Request, mirrors};
 
 fn sample<M: KafkaMessage>(chance: &mut Chance) -> M {
@@ -75,7 +79,8 @@ fn edit(chance: &mut Chance) -> CredentialEdit {
     CredentialEdit { user: "a".to_owned(), mechanism: 2, credential, only_if_new: chance.below(2) == 0 }
 }
 
-/// Returns one request of each kind. The ids are those that the decoder draws: 1, 2 and so on.
+/// Returns one request of each kind. The ids are those that the decoder draws: 1, 2 and so on. Add new kinds at
+/// the end.
 fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
     let request: CreateTopicsRequest = sample(chance);
     let ids = (1..).map(Uuid::from_u128).take(request.topics.len()).collect();
@@ -115,6 +120,10 @@ fn requests(chance: &mut Chance, fixed: &Arc<Settings>) -> Vec<Request> {
         Request::Operate(Operation::Cancel(())),
         Request::DeleteSubscription { name: "billing".to_owned(), id: uuid(chance) },
         Request::EditMirror(Box::new(mirrors::Edit::ended(vec![mirrors::PartitionEnd::default()])), Arc::clone(fixed)),
+        Request::PutSubscription(Box::new(Subscription::from_change(Default::default()))),
+        Request::EditRegistry(Box::default()),
+        Request::EditBucket(BucketEdit::TakeOver(chance.bits())),
+        Request::Restore(Box::default(), Arc::clone(fixed)),
     ]
 }
 
@@ -181,7 +190,7 @@ proptest! {
             bytes
         };
         for request in requests(&mut chance, &fixed) {
-            let bytes = encode(&request);
+            let bytes = encode(request.clone());
             prop_assert_eq!(decoded(&bytes, &fixed), Ok(request));
             drop(decoded(&bytes[..cut % bytes.len()], &fixed));
             drop(decoded(&damaged(&bytes), &fixed));
@@ -201,4 +210,45 @@ fn a_message_of_a_newer_release_is_reported_as_such() {
     let bytes = [0xa2, 0x38, 0x00];
     assert_eq!(decoded(&bytes, &Arc::default()), Err(ForwardError::Unknown));
     assert_eq!(decode_reply(&bytes), Err(ForwardError::Unknown));
+}
+
+fn tag(bytes: &[u8]) -> u32 {
+    Envelope::open(bytes).expect("our own message").tag
+}
+
+fn request_tags() -> Vec<u32> {
+    requests(&mut Chance::new(1), &Arc::default()).into_iter().map(|request| tag(&encode(request))).collect()
+}
+
+#[test]
+fn every_command_has_a_sample() {
+    let sampled = BTreeSet::from_iter(request_tags());
+    let missing: Vec<_> = Request::TAGS.iter().filter(|tag| !sampled.contains(tag)).collect();
+    assert!(missing.is_empty(), "add a request to `requests` in this file for the tags {missing:?}");
+}
+
+/// Nodes of 0.5.0 use these tags, here in the order of the samples.
+#[test]
+fn released_messages_keep_their_tags() {
+    let of_requests = [
+        1, 2, 3, 14, 15, 16, 24, 4, 5, 22, 6, 7, 8, 9, 10, 11, 12, 13, 13, 17, 18, 19, 30, 33, 35, 36, 38, 37, 21, 20,
+        23, 23, 26, 31, 25, 27, 28, 29,
+    ];
+    assert_eq!(request_tags()[..of_requests.len()], of_requests);
+
+    let of_replies = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 17];
+    let tags: Vec<u32> = replies(&mut Chance::new(1)).iter().map(|reply| tag(&encode_reply(reply))).collect();
+    assert_eq!(tags[..of_replies.len()], of_replies);
+}
+
+#[test]
+fn a_message_is_one_field_of_protobuf() {
+    assert_eq!(encode(Request::AllocateProducerIds), [0x52, 0]);
+    assert_eq!(encode(Request::EndLogin(vec![7])), [0xaa, 0x02, 1, 7]);
+    assert_eq!(encode_reply(&Reply::Accepted), [0x22, 0]);
+    assert_eq!(encode_reply(&Reply::ProducerIds(0)), [0x50, 0]);
+    assert_eq!(encode_reply(&Reply::ProducerIds(1000)), [0x50, 0xe8, 0x07]);
+
+    let rejected = Reply::Rejected { code: ErrorCode::InvalidRequest, message: "x".to_owned() };
+    assert_eq!(encode_reply(&rejected), [0x12, 5, 0x08, 42, 0x12, 1, b'x']);
 }

@@ -1,6 +1,7 @@
 //! The requests that change mirrors. Each may be repeated, and then changes nothing.
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::CreateTopicsResponse;
 use prost::{Message, Oneof};
 
 use super::access::{self, Access};
@@ -13,7 +14,7 @@ use crate::controller::change::Change;
 use crate::controller::image::Image;
 use crate::controller::security::user_groups;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{AvoidedNodes, Reply, rejected};
+use crate::controller::{AvoidedNodes, rejected};
 use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
@@ -98,8 +99,11 @@ pub(in crate::controller) fn decide(
     edit: Edit,
     fixed: &Settings,
     avoided: &AvoidedNodes,
-) -> (Vec<Change>, Reply) {
-    changes(image, edit, fixed, avoided).unwrap_or_else(|rejection| (Vec::new(), rejected(rejection)))
+) -> (Vec<Change>, Result<Option<CreateTopicsResponse>, Rejection>) {
+    match changes(image, edit, fixed, avoided) {
+        Ok((changes, copied)) => (changes, Ok(copied)),
+        Err(rejection) => (Vec::new(), rejected(rejection)),
+    }
 }
 
 fn changes(
@@ -107,7 +111,7 @@ fn changes(
     edit: Edit,
     fixed: &Settings,
     avoided: &AvoidedNodes,
-) -> Result<(Vec<Change>, Reply), Rejection> {
+) -> Result<(Vec<Change>, Option<CreateTopicsResponse>), Rejection> {
     let Some(action) = edit.action else {
         return Err(Rejection::new(
             ErrorCode::UnsupportedVersion,
@@ -126,9 +130,12 @@ fn changes(
         (Action::Promote(request), Some(mirror)) => promotion::begin(image, mirror, &request)?,
         (Action::Access(request), Some(mirror)) => access::changes(image, mirror, request)?,
         (Action::Members(members), Some(_)) => user_groups::changes(image, members.changes, usize::MAX)?,
-        (Action::Topics(request), Some(mirror)) => return topics::copy(image, mirror, &request, fixed, avoided),
+        (Action::Topics(request), Some(mirror)) => {
+            let (changes, response) = topics::copy(image, mirror, &request, fixed, avoided)?;
+            return Ok((changes, Some(response)));
+        }
     };
-    Ok((changes, Reply::Accepted))
+    Ok((changes, None))
 }
 
 fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {

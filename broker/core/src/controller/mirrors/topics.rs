@@ -13,7 +13,7 @@ use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Image, ResourceType, uuid_of};
 use crate::controller::placement::{AvoidedNodes, Placement};
 use crate::controller::topics::{check_name, duplicates};
-use crate::controller::{Reply, configs, create_partitions, creation, error_fields};
+use crate::controller::{configs, create_partitions, creation, error_fields};
 use crate::rejection::Rejection;
 
 /// Most topics in one edit.
@@ -110,7 +110,7 @@ pub(super) fn copy(
     source: &SourceTopics,
     fixed: &Settings,
     avoided: &AvoidedNodes,
-) -> Result<(Vec<Change>, Reply), Rejection> {
+) -> Result<(Vec<Change>, CreateTopicsResponse), Rejection> {
     image.check_not_restoring()?;
     let names = source.topics.iter().map(|topic| topic.name.as_str());
     if source.topics.len() > TOPICS_PER_EDIT || !duplicates(names).is_empty() {
@@ -140,7 +140,7 @@ pub(super) fn copy(
         draft.changes.push(Kind::NextReplica(draft.placement.next_replica).into());
     }
     let response = CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() };
-    Ok((draft.changes, Reply::CreateTopics(response)))
+    Ok((draft.changes, response))
 }
 
 impl TopicsDraft<'_> {

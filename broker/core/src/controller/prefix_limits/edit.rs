@@ -9,18 +9,21 @@ use super::PrefixLimits;
 use super::bound::Bound;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
+use crate::controller::rejected;
 use crate::controller::room::Room;
 use crate::controller::topics::{check_topic_name, duplicates};
-use crate::controller::{Reply, rejected};
 use crate::rejection::Rejection;
 
 /// Most prefixes with limits.
 const MAX_PREFIXES: usize = 10_000;
 
-pub(in crate::controller) fn alter(image: &Image, request: &AlterLimitsRequest) -> (Vec<Change>, Reply) {
+pub(in crate::controller) fn alter(
+    image: &Image,
+    request: &AlterLimitsRequest,
+) -> (Vec<Change>, Result<(), Rejection>) {
     match altered(image, request).and_then(|limits| store(image, limits)) {
-        Ok(_) if request.validate_only => (Vec::new(), Reply::Accepted),
-        Ok(changes) => (changes, Reply::Accepted),
+        Ok(_) if request.validate_only => (Vec::new(), Ok(())),
+        Ok(changes) => (changes, Ok(())),
         Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }

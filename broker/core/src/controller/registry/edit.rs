@@ -8,8 +8,8 @@ use super::change::{NewSettings, NewVersion, RegistryStep};
 use super::usage::MAX_REFILLS;
 use super::{Code, Definition, Deletion, Mode, Registry, RegistryError, SubjectName, SubjectSettings, Version};
 use crate::controller::change::Change;
+use crate::controller::error_fields;
 use crate::controller::image::Image;
-use crate::controller::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 /// Most versions of a subject, soft-deleted ones included.
@@ -90,15 +90,15 @@ pub struct Configuration {
     pub is_forced: bool,
 }
 
-pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>, Reply) {
+pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>, Result<(), Rejection>) {
     if let Err(Rejection { message, .. }) = image.check_not_restoring() {
-        return (Vec::new(), Reply::Rejected { code: CONFLICT, message });
+        return (Vec::new(), Err(Rejection::new(CONFLICT, message)));
     }
     match changes(image, edit) {
-        Ok(changes) => (changes, Reply::Accepted),
+        Ok(changes) => (changes, Ok(())),
         Err(error) => {
             let message = error_fields(Rejection::new(CONFLICT, error.message)).1.unwrap_or_default();
-            (Vec::new(), Reply::Rejected { code: CONFLICT, message })
+            (Vec::new(), Err(Rejection::new(CONFLICT, message)))
         }
     }
 }

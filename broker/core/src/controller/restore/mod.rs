@@ -19,7 +19,7 @@ use self::draft::RestoreDraft;
 pub use self::steps::Step;
 use super::change::Change;
 use super::image::{Image, uuid_of};
-use super::{AvoidedNodes, Reply, rejected};
+use super::{AvoidedNodes, rejected};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -104,10 +104,10 @@ pub(super) fn decide(
     fixed: &Settings,
     avoided: &AvoidedNodes,
     now: Timestamp,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, Result<(), Rejection>) {
     let mut draft = RestoreDraft::new(image, fixed, avoided, now);
     match draft.make(step) {
-        Ok(()) => (draft.changes, Reply::Accepted),
+        Ok(()) => (draft.changes, Ok(())),
         Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }

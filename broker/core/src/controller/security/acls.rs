@@ -20,10 +20,10 @@ use highwater_protocol::user_group::{GROUP, TokenGroups};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
+use super::super::error_fields;
 use super::super::footprint::MAP_ENTRY_BYTES;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Reply, error_fields};
 use super::Security;
 use super::user_groups::GroupSources;
 use crate::rejection::Rejection;
@@ -425,7 +425,11 @@ fn set_member<T: Ord>(set: &mut RedBlackTreeSetSync<T>, element: T, is_member: b
 }
 
 /// CreateAcls. Each rule is checked on its own, and one that exists already is no error.
-pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
+pub(in super::super) fn create(
+    image: &Image,
+    request: &CreateAclsRequest,
+    free_bytes: usize,
+) -> (Vec<Change>, CreateAclsResponse) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
     let mut added = BTreeSet::new();
@@ -440,7 +444,7 @@ pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest, free_
         };
         results.push(AclCreationResult { error_code, error_message });
     }
-    (changes, Reply::CreateAcls(CreateAclsResponse { results, ..CreateAclsResponse::default() }))
+    (changes, CreateAclsResponse { results, ..CreateAclsResponse::default() })
 }
 
 /// Returns the change that adds a rule, unless the image has it, or the request has `added` it before.
@@ -476,7 +480,11 @@ pub(in super::super) fn restore(image: &Image, saved: &AclChange) -> Result<Vec<
 ///
 /// If that does not fit into `free_bytes`, it removes a part, and each filter gets THROTTLING_QUOTA_EXCEEDED beside the
 /// rules that are gone. Repeating the request removes all of them in the end, however full a node is.
-pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
+pub(in super::super) fn delete(
+    image: &Image,
+    request: &DeleteAclsRequest,
+    free_bytes: usize,
+) -> (Vec<Change>, DeleteAclsResponse) {
     let acls = &image.security.acls;
     let filters: Vec<_> = deletion_filters(image, request).collect();
     let found = || filters.iter().flatten().flat_map(|filter| acls.find(filter));
@@ -513,7 +521,7 @@ pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest, free_
     }
 
     let changes = removed.into_iter().map(|acl| Kind::AclRemoved(change(&acl)).into()).collect();
-    (changes, Reply::DeleteAcls(DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() }))
+    (changes, DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() })
 }
 
 /// Returns the working memory of deleting all that a request finds at once.

@@ -10,9 +10,9 @@ use highwater_protocol::message::alter_user_scram_credentials_response::AlterUse
 use rpds::RedBlackTreeMapSync;
 
 use super::super::change::{Change, CredentialChange, CredentialRemovedChange, Kind};
+use super::super::error_fields;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Reply, error_fields};
 use crate::controller::subscriptions::pause_those_of;
 use crate::rejection::Rejection;
 
@@ -173,7 +173,11 @@ impl Credentials {
 
 /// Changes credentials. As in Kafka there is one result for each user, and a user who is named twice gets an error. But a removal may
 /// be followed by a new credential for the same mechanism: live connections end, and the user exists all the time.
-pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit], free_bytes: usize) -> (Vec<Change>, Reply) {
+pub(in super::super) fn alter(
+    image: &Image,
+    edits: &[CredentialEdit],
+    free_bytes: usize,
+) -> (Vec<Change>, AlterUserScramCredentialsResponse) {
     let mut outcomes: BTreeMap<&str, UserOutcome<'_>> = BTreeMap::new();
     for edit in edits {
         let earlier = outcomes.remove(edit.user.as_str());
@@ -209,7 +213,7 @@ pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit], free_byte
     }
 
     let response = AlterUserScramCredentialsResponse { results, ..AlterUserScramCredentialsResponse::default() };
-    (changes, Reply::AlterCredentials(response))
+    (changes, response)
 }
 
 /// Returns the changes of a user after one more edit.

@@ -10,18 +10,22 @@ use highwater_protocol::message::{ImportUsersRequest, ImportUsersResponse};
 use highwater_protocol::scram::ImportOutcome;
 
 use super::super::change::Change;
+use super::super::error_fields;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Reply, error_fields};
 use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism, checked};
 use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
-pub(in super::super) fn import(image: &Image, request: &ImportUsersRequest, free_bytes: usize) -> (Vec<Change>, Reply) {
+pub(in super::super) fn import(
+    image: &Image,
+    request: &ImportUsersRequest,
+    free_bytes: usize,
+) -> (Vec<Change>, ImportUsersResponse) {
     let mut response = ImportUsersResponse::default();
     if let Err(rejection) = check_names(&request.users) {
         (response.error_code, response.error_message) = error_fields(rejection);
-        return (Vec::new(), Reply::ImportUsers(response));
+        return (Vec::new(), response);
     }
 
     let mut changes = Vec::new();
@@ -40,7 +44,7 @@ pub(in super::super) fn import(image: &Image, request: &ImportUsersRequest, free
     if request.validate_only {
         changes.clear();
     }
-    (changes, Reply::ImportUsers(response))
+    (changes, response)
 }
 
 fn check_names(users: &[ImportedUser]) -> Result<(), Rejection> {

@@ -14,7 +14,6 @@ use self::acls::{Acls, Subject};
 use self::credentials::Credentials;
 use self::quotas::Quotas;
 use self::user_groups::{GroupSources, UserGroups};
-use super::Reply;
 use super::change::{Change, Kind, SecretChange};
 use super::image::Image;
 
@@ -101,9 +100,9 @@ impl Security {
 }
 
 /// Keeps the first secret that a broker offers.
-pub(super) fn create_secret(image: &Image, secret: &ClusterSecret) -> (Vec<Change>, Reply) {
+pub(super) fn create_secret(image: &Image, secret: &ClusterSecret) -> Vec<Change> {
     if image.security.secret.is_some() {
-        return (Vec::new(), Reply::Accepted);
+        return Vec::new();
     }
-    (vec![Kind::ClusterSecret(secret.as_change()).into()], Reply::Accepted)
+    vec![Kind::ClusterSecret(secret.as_change()).into()]
 }

@@ -12,9 +12,9 @@ use highwater_protocol::message::{AlterClientQuotasRequest, AlterClientQuotasRes
 use rpds::RedBlackTreeMapSync;
 
 use super::super::change::{Change, Kind, QuotaChange, QuotaSubject};
+use super::super::error_fields;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Reply, error_fields};
 use crate::rejection::Rejection;
 
 /// Values that are whole numbers may differ from one by this much, as in Kafka.
@@ -251,7 +251,7 @@ pub(in super::super) fn alter(
     image: &Image,
     request: &AlterClientQuotasRequest,
     free_bytes: usize,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, AlterClientQuotasResponse) {
     let mut changes = Vec::new();
     let mut room = room(image).within_memory(free_bytes);
     let mut entries = Vec::new();
@@ -274,7 +274,7 @@ pub(in super::super) fn alter(
     if request.validate_only {
         changes.clear();
     }
-    (changes, Reply::AlterQuotas(AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() }))
+    (changes, AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() })
 }
 
 /// Returns the change that sets a quota of a backup or a mirror.

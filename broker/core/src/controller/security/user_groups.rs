@@ -11,8 +11,8 @@ use rpds::RedBlackTreeMapSync;
 use super::Security;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
+use crate::controller::rejected;
 use crate::controller::room::Room;
-use crate::controller::{Reply, rejected};
 use crate::rejection::Rejection;
 
 /// All groups. Each has at least one member.
@@ -131,10 +131,10 @@ pub(in crate::controller) fn alter(
     image: &Image,
     request: &AlterUserGroupsRequest,
     free_bytes: usize,
-) -> (Vec<Change>, Reply) {
+) -> (Vec<Change>, Result<(), Rejection>) {
     match requested(request).and_then(|members| changes(image, members, free_bytes)) {
-        Ok(_) if request.validate_only => (Vec::new(), Reply::Accepted),
-        Ok(changes) => (changes, Reply::Accepted),
+        Ok(_) if request.validate_only => (Vec::new(), Ok(())),
+        Ok(changes) => (changes, Ok(())),
         Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }

@@ -32,8 +32,8 @@ pub use self::settings::{
 pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
 use super::change::{Change, Kind};
 use super::image::Image;
+use super::rejected;
 use super::topics::check_topic_name;
-use super::{Reply, rejected};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 
@@ -246,19 +246,19 @@ fn check_name(name: &str) -> Result<(), Rejection> {
 }
 
 /// Stores a new subscription, or the next revision of one.
-pub(super) fn put(image: &Image, new: &Subscription) -> (Vec<Change>, Reply) {
+pub(super) fn put(image: &Image, new: &Subscription) -> (Vec<Change>, Result<(), Rejection>) {
     match check(image, new) {
-        Ok(()) if image.subscription(&new.name) == Some(new) => (Vec::new(), Reply::Accepted),
-        Ok(()) => (vec![Kind::Subscription(Box::new(new.as_change())).into()], Reply::Accepted),
+        Ok(()) if image.subscription(&new.name) == Some(new) => (Vec::new(), Ok(())),
+        Ok(()) => (vec![Kind::Subscription(Box::new(new.as_change())).into()], Ok(())),
         Err(rejection) => (Vec::new(), rejected(rejection)),
     }
 }
 
 /// Deletes a subscription, unless it is gone. A later one of the same name stays.
-pub(super) fn delete(image: &Image, name: &str, id: Uuid) -> (Vec<Change>, Reply) {
+pub(super) fn delete(image: &Image, name: &str, id: Uuid) -> (Vec<Change>, Result<(), Rejection>) {
     let mut changes = Vec::new();
     if image.subscription(name).is_some_and(|subscription| subscription.id == id) {
         changes.push(Kind::SubscriptionDeleted(name.to_owned()).into());
     }
-    (changes, Reply::Accepted)
+    (changes, Ok(()))
 }

@@ -83,7 +83,7 @@ pub(super) fn run(bench: &mut TestController, command: &Command<'_>, parts: &[Co
 
 fn decide(bench: &mut TestController, edit: Edit) -> String {
     let request = Request::EditMirror(edit.into(), bench.fixed.clone());
-    let received = forward::decode(&forward::encode(&request), &mut Default::default, &bench.fixed);
+    let received = forward::decode(&forward::encode(request.clone()), &mut Default::default, &bench.fixed);
     assert_eq!(received.as_ref(), Ok(&request));
 
     let (reply, entries) = (bench.decide(request.clone()), bench.log.len());

@@ -45,7 +45,7 @@ fn edited(seed: u64) -> TestController {
         let action = action(&image.registry, &name, &mut random);
         let Some(edit) = action.and_then(|action| image.registry.edit(&name, action, u64::MAX).ok()) else { continue };
         let request = Request::EditRegistry(edit.into());
-        let received = forward::decode(&forward::encode(&request), &mut Default::default, &bench.fixed);
+        let received = forward::decode(&forward::encode(request.clone()), &mut Default::default, &bench.fixed);
         assert_eq!(received.as_ref(), Ok(&request), "seed {seed}");
 
         let (reply, entries) = (bench.decide(request.clone()), bench.log.len());

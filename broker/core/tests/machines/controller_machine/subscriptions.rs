@@ -61,7 +61,7 @@ fn edited(bench: &mut TestController, creates: bool, part: &Command<'_>) -> Resu
 fn store(bench: &mut TestController, Edited { subscription, secret, changed }: Edited) -> String {
     let request = Request::PutSubscription(Box::new(subscription));
     assert!(!format!("{request:?}").contains("whsec_"), "no request prints its secret");
-    let forwarded = forward::decode(&forward::encode(&request), &mut Uuid::nil, &bench.fixed).expect("decodes");
+    let forwarded = forward::decode(&forward::encode(request.clone()), &mut Uuid::nil, &bench.fixed).expect("decodes");
     assert_eq!(forwarded, request);
 
     let reply = bench.decide(request);

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use highwater_client::{Error, Kind};
-use highwater_core::controller::Reply;
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::{Action, Mirror};
+use highwater_protocol::message::CreateTopicsResponse;
 use highwater_protocol::mirror::Severity;
 use highwater_services::feature_state::limits::MIRROR_STATE_REQUESTS;
 use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind, Findings, concerns_topics};
@@ -71,7 +71,7 @@ impl<'a> Pass<'a> {
         failure.map_or(Ok(()), Err)
     }
 
-    pub(super) async fn edit(&self, action: Action) -> Result<Reply, String> {
+    pub(super) async fn edit(&self, action: Action) -> Result<Option<CreateTopicsResponse>, String> {
         crate::mirror::edit(self.shell, self.mirror, action).await.map_err(|rejection| rejection.message)
     }
 }

@@ -6,7 +6,6 @@ use highwater_core::config::Settings;
 use highwater_core::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use highwater_core::config::schema::SchemaRules;
-use highwater_core::controller::Reply;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
 use highwater_protocol::mirror::Severity;
@@ -50,7 +49,7 @@ impl Pass<'_> {
         for topics in topics.chunks(TOPICS_PER_EDIT) {
             let reply = self.edit(Action::Topics(SourceTopics { topics: topics.to_vec() })).await?;
             self.shell.notifiers.reconciler.notify();
-            let Reply::CreateTopics(response) = reply else { continue };
+            let Some(response) = reply else { continue };
             for result in response.topics.iter().filter(|result| result.error_code != 0) {
                 let why = result.error_message.as_deref().unwrap_or_default();
                 let message = format!(

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use highwater_core::controller::requests;
 use highwater_core::controller::security::acls::parse_filter;
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_node::ReplicaError;
 use highwater_protocol::acl::Permission;
@@ -90,11 +90,11 @@ pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actio
     if let Err(failure) = check(context, Operation::Alter) {
         return context.respond(&create_failed(count, failure));
     }
-    let reply = context.shell.ask_controller(Request::CreateAcls(request), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::CreateAcls(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::CreateAcls(response)) => response,
-            other => create_failed(count, unconfirmed(other)),
+            Ok(response) => response,
+            Err(error) => create_failed(count, unconfirmed(&error)),
         }
     })
 }
@@ -111,7 +111,7 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
     }
 
     let shell = Arc::clone(&context.shell);
-    let first_reply = shell.ask_controller(Request::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions);
+    let first_reply = shell.ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions);
     // A later part must not delete what the connection's next request creates.
     context.respond_exclusively(async move {
         let response = deletion_response(count, first_reply.await);
@@ -130,7 +130,7 @@ async fn delete_remaining(
     // The next part may be as large as the last.
     while is_partial(&response) && part_bytes > 0 && memory::reserve(all_bytes + part_bytes).is_ok() {
         let mut actions = Actions::default();
-        let reply = shell.ask_controller(Request::DeleteAcls(request.clone()), CONTROLLER_WAIT, &mut actions);
+        let reply = shell.ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, &mut actions);
         actions.run(&shell.notifiers);
 
         let part = deletion_response(request.filters.len(), reply.await);
@@ -154,10 +154,10 @@ fn deleted_bytes(response: &DeleteAclsResponse) -> usize {
     deleted.map(|acl| listed_bytes(&acl.resource_name, &acl.principal)).sum()
 }
 
-fn deletion_response(count: usize, reply: Result<Reply, ReplicaError>) -> DeleteAclsResponse {
+fn deletion_response(count: usize, reply: Result<DeleteAclsResponse, ReplicaError>) -> DeleteAclsResponse {
     match reply {
-        Ok(Reply::DeleteAcls(response)) => response,
-        other => delete_failed(count, unconfirmed(other)),
+        Ok(response) => response,
+        Err(error) => delete_failed(count, unconfirmed(&error)),
     }
 }
 

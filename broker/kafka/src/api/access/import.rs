@@ -1,7 +1,7 @@
 //! ImportUsers (key 32010, only Highwater has it), version 0: creates users from the keys that another cluster has stored.
 //! AlterUserScramCredentials cannot do that: it takes a salted password, which no cluster keeps.
 
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{ImportUsersRequest, ImportUsersResponse};
@@ -11,7 +11,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -22,11 +22,11 @@ pub(crate) fn handle(context: &RequestContext, request: ImportUsersRequest, acti
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         return context.respond(&failed(code, missing_right(Operation::Alter)));
     }
-    let reply = context.shell.ask_controller(Request::ImportUsers(request), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::ImportUsers(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::ImportUsers(response)) => response,
-            other => failed(controller_code(other), NO_ANSWER.to_owned()),
+            Ok(response) => response,
+            Err(error) => failed(controller_error_code(&error), NO_ANSWER.to_owned()),
         }
     })
 }

@@ -2,7 +2,7 @@
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::prefix_limits::PrefixLimits;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::Amount;
@@ -16,7 +16,7 @@ use highwater_services::prefix_limits::{measure, used};
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
 
@@ -29,15 +29,17 @@ pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actio
     }
 
     let shell = context.shell.clone();
-    let reply = shell.ask_controller(Request::AlterLimits(request), CONTROLLER_WAIT, actions);
+    let reply = shell.ask_controller(requests::AlterLimits(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::Accepted) => {
+            Ok(Ok(())) => {
                 shell.apply_image().await;
                 AlterLimitsResponse::default()
             }
-            Ok(Reply::Rejected { code, message }) => failed(code, message),
-            other => failed(controller_code(other), "the controller did not confirm the change: repeat it".to_owned()),
+            Ok(Err(rejection)) => failed(rejection.code, rejection.message),
+            Err(error) => {
+                failed(controller_error_code(&error), "the controller did not confirm the change: repeat it".to_owned())
+            }
         }
     })
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::controller::requests;
 use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, Rate, address_name};
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::acl_host::parse_address;
@@ -20,7 +20,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::{controller_code, reserve_list};
+use crate::api::request::errors::{controller_error_code, reserve_list};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -145,11 +145,11 @@ pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest,
     if let Err(Rejection { code, message }) = check(context, Operation::AlterConfigs) {
         return context.respond(&alter_failed(entities, code, Some(message)));
     }
-    let reply = context.shell.ask_controller(Request::AlterQuotas(request), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::AlterQuotas(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::AlterQuotas(response)) => response,
-            other => alter_failed(entities, controller_code(other), None),
+            Ok(response) => response,
+            Err(error) => alter_failed(entities, controller_error_code(&error), None),
         }
     })
 }

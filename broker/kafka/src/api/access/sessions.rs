@@ -4,7 +4,7 @@
 
 use futures_util::future::join_all;
 use highwater_core::controller::logins::{Logins, StoredLogin};
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
@@ -14,7 +14,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -36,13 +36,13 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
 
     let mut replies = Vec::new();
     for login in logins_of(&shell.image().logins, &request.user, now) {
-        replies.push(shell.ask_controller(Request::EndLogin(login.id), CONTROLLER_WAIT, actions));
+        replies.push(shell.ask_controller(requests::EndLogin(login.id), CONTROLLER_WAIT, actions));
         users.push(login.user);
     }
     context.respond_later(async move {
-        match join_all(replies).await.into_iter().find(|reply| !matches!(reply, Ok(Reply::Accepted))) {
-            Some(other) => {
-                failed(controller_code(other), "the controller did not confirm the change: repeat it".to_owned())
+        match join_all(replies).await.into_iter().find_map(Result::err) {
+            Some(error) => {
+                failed(controller_error_code(&error), "the controller did not confirm the change: repeat it".to_owned())
             }
             None => EndSessionsResponse { users, ..EndSessionsResponse::default() },
         }

@@ -1,6 +1,6 @@
 //! AlterUserGroups (key 32015) and DescribeUserGroups (key 32016), version 0: the members of groups of users. Only Highwater has them.
 
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::capacity::MAX_ALTERED_MEMBERS;
@@ -13,7 +13,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -22,13 +22,13 @@ pub(crate) fn alter(context: &RequestContext, request: AlterUserGroupsRequest, a
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Alter))));
     }
 
-    let reply = context.shell.ask_controller(Request::AlterUserGroups(request), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::AlterUserGroups(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::Accepted) => AlterUserGroupsResponse::default(),
-            Ok(Reply::Rejected { code, message }) => failed(Rejection::new(code, message)),
-            other => failed(Rejection::new(
-                controller_code(other),
+            Ok(Ok(())) => AlterUserGroupsResponse::default(),
+            Ok(Err(rejection)) => failed(rejection),
+            Err(error) => failed(Rejection::new(
+                controller_error_code(&error),
                 "the controller did not confirm the change: repeat it".to_owned(),
             )),
         }

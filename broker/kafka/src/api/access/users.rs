@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Image;
+use highwater_core::controller::requests;
 use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -108,11 +108,11 @@ pub(crate) fn alter(
     if let Err(failure) = check(context, Operation::Alter) {
         return context.respond(&alter_failed(users, failure));
     }
-    let reply = context.shell.ask_controller(Request::AlterCredentials(edits), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::AlterCredentials(edits), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::AlterCredentials(response)) => response,
-            other => alter_failed(users, unconfirmed(other)),
+            Ok(response) => response,
+            Err(error) => alter_failed(users, unconfirmed(&error)),
         }
     })
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use highwater_core::controller::image::{Image, ReplicaId};
 use highwater_core::controller::operations::Mode;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_node::{LeaderTransfer, Node};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -196,12 +196,12 @@ fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election
 async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Instant) {
     for LeaderTransfer { topic_id, partition, raft_id } in &chosen {
         let topic_id = Uuid::from_slice(topic_id).unwrap_or_default();
-        let request = Request::RecoverPartition { topic_id, partition: *partition, raft_id: *raft_id };
+        let request = requests::RecoverPartition { topic_id, partition: *partition, raft_id: *raft_id };
         let mut actions = Actions::default();
         let reply = shell.ask_controller(request, deadline.saturating_duration_since(Instant::now()), &mut actions);
         actions.run(&shell.notifiers);
         match reply.await {
-            Ok(Reply::Accepted) => {}
+            Ok(Ok(())) => {}
             rejected => {
                 tracing::warn!(%topic_id, partition, ?rejected, "the controller rejected the recovery of a partition")
             }

@@ -1,6 +1,6 @@
 //! UpdateFeatures (key 57): finalizes feature levels.
 
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
@@ -8,7 +8,7 @@ use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
@@ -22,11 +22,11 @@ pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, a
         return context.respond(&failed(ErrorCode::RequestTimedOut));
     }
     let within = request_timeout(request.timeout_ms);
-    let reply = context.shell.ask_controller(Request::UpdateFeatures(request), within, actions);
+    let reply = context.shell.ask_controller(requests::UpdateFeatures(request), within, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::UpdateFeatures(response)) => response,
-            other => failed(controller_code(other)),
+            Ok(response) => response,
+            Err(error) => failed(controller_error_code(&error)),
         }
     })
 }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use highwater_core::config::declared::broker::{Balance, CLUSTER_BALANCE};
-use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Operation, Plan, Removal, Usage, plan_balance, plan_removal};
+use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
 use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
@@ -88,7 +88,7 @@ pub async fn balance_automatically(shell: Arc<Shell>) {
         if let Ok(operation) = plan_from(image, usage, None).await {
             tracing::info!(moves = operation.moves().len(), "balancing the cluster, because a node has joined");
             let mut actions = Actions::default();
-            let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
+            let reply = shell.ask_controller(requests::Operate(operation), CONTROLLER_WAIT, &mut actions);
             actions.run(&shell.notifiers);
             // If this fails, the balance is still due.
             drop(reply.await);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use highwater_core::config::topic::DiskLimit;
 use highwater_core::controller::prefix_limits::PrefixLimits;
-use highwater_core::controller::{Reply, Request, reassignment};
+use highwater_core::controller::{reassignment, requests};
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -22,7 +22,7 @@ use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
-use crate::api::request::errors::{controller_code, reserve_list};
+use crate::api::request::errors::{controller_error_code, reserve_list};
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
@@ -83,15 +83,15 @@ async fn check_added_replicas(shell: &Shell, request: &AlterPartitionReassignmen
 
 fn forward(context: &RequestContext, request: AlterPartitionReassignmentsRequest, actions: &mut Actions) -> Answer {
     let within = request_timeout(request.timeout_ms);
-    let reply = context.shell.ask_controller(Request::AlterPartitionReassignments(request), within, actions);
+    let reply = context.shell.ask_controller(requests::AlterPartitionReassignments(request), within, actions);
     let shell = context.shell.clone();
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::AlterPartitionReassignments(response)) => {
+            Ok(response) => {
                 shell.notifiers.reconciler.notify();
                 response
             }
-            other => failed(controller_code(other)),
+            Err(error) => failed(controller_error_code(&error)),
         }
     })
 }

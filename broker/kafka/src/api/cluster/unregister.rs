@@ -1,6 +1,6 @@
 //! UnregisterBroker (key 64): removes a broker that is permanently gone.
 
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{UnregisterBrokerRequest, UnregisterBrokerResponse};
@@ -9,7 +9,7 @@ use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
@@ -18,11 +18,11 @@ pub(crate) fn handle(context: &RequestContext, request: UnregisterBrokerRequest,
         let error_message = Some(missing_right(Operation::Alter));
         return context.respond(&UnregisterBrokerResponse { error_message, ..failed(code) });
     }
-    let reply = context.shell.ask_controller(Request::UnregisterBroker(request), CONTROLLER_WAIT, actions);
+    let reply = context.shell.ask_controller(requests::UnregisterBroker(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
-            Ok(Reply::UnregisterBroker(response)) => response,
-            other => failed(controller_code(other)),
+            Ok(response) => response,
+            Err(error) => failed(controller_error_code(&error)),
         }
     })
 }

@@ -6,8 +6,9 @@ use highwater_core::config::Settings;
 use highwater_core::config::declared::group::LETTER_TOPIC;
 use highwater_core::config::declared::tiering::REMOTE_BUCKET;
 use highwater_core::controller::subscriptions::LETTER_OWNER;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::message::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{AlterConfigsRequest, AlterConfigsResponse};
@@ -58,16 +59,12 @@ impl AlterRequest for AlterConfigsRequest {
         Ok(Next::AskController)
     }
 
-    fn for_controller(self, static_config: Arc<Settings>) -> Request {
-        Request::AlterConfigs(self, static_config)
+    fn for_controller(self, static_config: Arc<Settings>) -> impl TypedRequest<Request, Reply = AlterConfigsResponse> {
+        requests::AlterConfigs(self, static_config)
     }
 
-    fn response(reply: Option<Reply>, results: Vec<ResourceResult>) -> AlterConfigsResponse {
-        let mut response = match reply {
-            None => AlterConfigsResponse::default(),
-            Some(Reply::AlterConfigs(response)) => response,
-            Some(other) => unreachable!("the controller answered {other:?} to another question"),
-        };
+    fn response(reply: Option<AlterConfigsResponse>, results: Vec<ResourceResult>) -> AlterConfigsResponse {
+        let mut response = reply.unwrap_or_default();
         for ResourceResult { resource, error_code, error_message } in results {
             let ResourceName { kind: resource_type, name: resource_name } = resource;
             response.responses.push(AlterConfigsResourceResponse {

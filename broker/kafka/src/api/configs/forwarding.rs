@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use highwater_core::config::Settings;
 use highwater_core::config::declared::tiering::REMOTE_BUCKET;
+use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
-use highwater_core::controller::{Reply, Request};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::Message;
 use highwater_services::base::actions::Actions;
@@ -37,10 +38,10 @@ pub(crate) trait AlterRequest: Send + 'static {
     /// Does this node's part for a resource that the client may change.
     fn prepare(rights: &Rights<'_>, resource: &mut Self::Resource, validates_only: bool) -> Result<Next, Rejection>;
 
-    fn for_controller(self, static_config: Arc<Settings>) -> Request;
+    fn for_controller(self, static_config: Arc<Settings>) -> impl TypedRequest<Request, Reply = Self::Response>;
 
     /// Returns the controller's response, if there is one, with these results added.
-    fn response(reply: Option<Reply>, results: Vec<ResourceResult>) -> Self::Response;
+    fn response(reply: Option<Self::Response>, results: Vec<ResourceResult>) -> Self::Response;
 }
 
 /// What is left to do for a resource.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use highwater_core::config::Settings;
 use highwater_core::controller::subscriptions::LETTER_OWNER;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
@@ -62,16 +63,18 @@ impl AlterRequest for IncrementalAlterConfigsRequest {
         Ok(Next::AskController)
     }
 
-    fn for_controller(self, static_config: Arc<Settings>) -> Request {
-        Request::IncrementalAlterConfigs(self, static_config)
+    fn for_controller(
+        self,
+        static_config: Arc<Settings>,
+    ) -> impl TypedRequest<Request, Reply = IncrementalAlterConfigsResponse> {
+        requests::IncrementalAlterConfigs(self, static_config)
     }
 
-    fn response(reply: Option<Reply>, results: Vec<ResourceResult>) -> IncrementalAlterConfigsResponse {
-        let mut response = match reply {
-            None => IncrementalAlterConfigsResponse::default(),
-            Some(Reply::IncrementalAlterConfigs(response)) => response,
-            Some(other) => unreachable!("the controller answered {other:?} to another question"),
-        };
+    fn response(
+        reply: Option<IncrementalAlterConfigsResponse>,
+        results: Vec<ResourceResult>,
+    ) -> IncrementalAlterConfigsResponse {
+        let mut response = reply.unwrap_or_default();
         for ResourceResult { resource, error_code, error_message } in results {
             let ResourceName { kind: resource_type, name: resource_name } = resource;
             response.responses.push(AlterConfigsResourceResponse {

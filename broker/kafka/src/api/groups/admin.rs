@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::group::{Reply, Request};
+use highwater_core::group::{Request, requests};
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::delete_groups_response::DeletableGroupResult;
@@ -24,13 +25,13 @@ use crate::api::request::{Answer, RequestContext};
 const GROUP_NOT_FOUND: i16 = 6;
 
 /// Sends a request for each group to its coordinator, and combines the replies into a response.
-fn ask_coordinators<M: Message + Send + 'static, F: Future<Output = M> + Send + 'static>(
+fn ask_coordinators<R: TypedRequest<Request>, M: Message + Send + 'static, F: Future<Output = M> + Send + 'static>(
     context: &RequestContext,
     mut groups: Vec<String>,
     operation: Operation,
-    request: fn(String) -> Request,
+    request: fn(String) -> R,
     actions: &mut Actions,
-    answer: impl FnOnce(Vec<(String, PendingReply)>) -> F + Send + 'static,
+    answer: impl FnOnce(Vec<(String, PendingReply<R::Reply>)>) -> F + Send + 'static,
 ) -> Answer {
     let mut seen = BTreeSet::new();
     groups.retain(|group| seen.insert(group.clone()));
@@ -53,13 +54,13 @@ fn ask_coordinators<M: Message + Send + 'static, F: Future<Output = M> + Send + 
 }
 
 /// Submits a request for each group that the client may use.
-fn submit_each(
+fn submit_each<R: TypedRequest<Request>>(
     context: &RequestContext,
     groups: Vec<String>,
     operation: Operation,
-    request: fn(String) -> Request,
+    request: fn(String) -> R,
     actions: &mut Actions,
-) -> Vec<(String, PendingReply)> {
+) -> Vec<(String, PendingReply<R::Reply>)> {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let mut waiting = Vec::with_capacity(groups.len());
@@ -74,14 +75,14 @@ fn submit_each(
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeGroupsRequest, actions: &mut Actions) -> Answer {
     let owned_context = context.clone();
-    ask_coordinators(context, request.groups, Operation::Describe, Request::Describe, actions, move |waiting| {
+    ask_coordinators(context, request.groups, Operation::Describe, requests::Describe, actions, move |waiting| {
         describe_response(owned_context, waiting, request.include_authorized_operations)
     })
 }
 
 async fn describe_response(
     context: RequestContext,
-    waiting: Vec<(String, PendingReply)>,
+    waiting: Vec<(String, PendingReply<DescribedGroup>)>,
     includes_operations: bool,
 ) -> DescribeGroupsResponse {
     let image = context.shell.image();
@@ -89,8 +90,7 @@ async fn describe_response(
     let mut groups = Vec::new();
     for (group_id, waiting) in waiting {
         let mut group = match coordinator_reply(waiting).await {
-            Ok(Reply::Describe(group)) => group,
-            Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
+            Ok(group) => group,
             Err(code) => DescribedGroup { error_code: code.number(), group_id, ..DescribedGroup::default() },
         };
         if context.version < GROUP_NOT_FOUND {
@@ -113,15 +113,14 @@ pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, _: &mut
         let mut actions = Actions::default();
         let mut waiting = Vec::new();
         for coordinator in owned_context.shell.node.groups() {
-            waiting.push(submit_to(&owned_context, &coordinator, Request::List(request.clone()), &mut actions));
+            waiting.push(submit_to(&owned_context, &coordinator, requests::List(request.clone()), &mut actions));
         }
         actions.run(&owned_context.shell.notifiers);
 
         let mut response = ListGroupsResponse::default();
         for waiting in waiting {
             match coordinator_reply(waiting).await {
-                Ok(Reply::List(groups)) => response.groups.extend(groups),
-                Ok(other) => unreachable!("unexpected reply to a list request: {other:?}"),
+                Ok(groups) => response.groups.extend(groups),
                 // Another node lists these groups.
                 Err(ErrorCode::NotCoordinator) => {}
                 // Still list the groups of the other coordinators.
@@ -138,14 +137,11 @@ pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, _: &mut
 }
 
 pub(crate) fn delete(context: &RequestContext, request: DeleteGroupsRequest, actions: &mut Actions) -> Answer {
-    ask_coordinators(context, request.groups_names, Operation::Delete, Request::Delete, actions, |waiting| async move {
+    let groups = request.groups_names;
+    ask_coordinators(context, groups, Operation::Delete, requests::Delete, actions, |waiting| async move {
         let mut results = Vec::new();
         for (group_id, waiting) in waiting {
-            let code = match coordinator_reply(waiting).await {
-                Ok(Reply::Delete(code)) => code,
-                Ok(other) => unreachable!("unexpected reply to a deletion: {other:?}"),
-                Err(code) => code,
-            };
+            let (Ok(code) | Err(code)) = coordinator_reply(waiting).await;
             results.push(DeletableGroupResult {
                 group_id,
                 error_code: code.number(),

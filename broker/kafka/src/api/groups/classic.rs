@@ -1,6 +1,6 @@
 //! Members of classic groups: JoinGroup (key 11), SyncGroup (14), Heartbeat (12), LeaveGroup (13).
 
-use highwater_core::group::{Join, Reply, Request};
+use highwater_core::group::{Join, requests};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::leave_group_request::MemberIdentity;
@@ -30,12 +30,11 @@ pub(crate) fn join(context: &RequestContext, request: JoinGroupRequest, actions:
     let new_member_id = format!("{}-{}", prefix(name), context.shell.node.random_id());
     let join = Join { request, version: context.version, client_id, client_host: context.client_host(), new_member_id };
     let waiting = check_group(context, Operation::Read, &group)
-        .and_then(|()| submit(context, &group, Request::Join(join), actions));
+        .and_then(|()| submit(context, &group, requests::Join(join), actions));
     let version = context.version;
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
-            Ok(Reply::Join(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a join: {other:?}"),
+            Ok(response) => response,
             Err(code) => JoinGroupResponse {
                 error_code: code.number(),
                 member_id: member,
@@ -66,11 +65,10 @@ pub(crate) fn sync(context: &RequestContext, request: SyncGroupRequest, actions:
         Ok(())
     };
     let may_sync = check_group(context, Operation::Read, &group);
-    let waiting = is_whole.and(may_sync).and_then(|()| submit(context, &group, Request::Sync(request), actions));
+    let waiting = is_whole.and(may_sync).and_then(|()| submit(context, &group, requests::Sync(request), actions));
     context.respond_later(async move {
         match coordinator_reply(waiting).await {
-            Ok(Reply::Sync(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a sync: {other:?}"),
+            Ok(response) => response,
             Err(code) => SyncGroupResponse {
                 error_code: code.number(),
                 protocol_type: None,
@@ -84,11 +82,10 @@ pub(crate) fn sync(context: &RequestContext, request: SyncGroupRequest, actions:
 pub(crate) fn heartbeat(context: &RequestContext, request: HeartbeatRequest, actions: &mut Actions) -> Answer {
     let group = request.group_id.clone();
     let waiting = check_group(context, Operation::Read, &group)
-        .and_then(|()| submit(context, &group, Request::Heartbeat(request), actions));
+        .and_then(|()| submit(context, &group, requests::Heartbeat(request), actions));
     context.respond_later(async move {
         match coordinator_reply(waiting).await {
-            Ok(Reply::Heartbeat(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a heartbeat: {other:?}"),
+            Ok(response) => response,
             Err(code) => HeartbeatResponse { error_code: code.number(), ..HeartbeatResponse::default() },
         }
     })
@@ -102,11 +99,10 @@ pub(crate) fn leave(context: &RequestContext, mut request: LeaveGroupRequest, ac
         request.members = vec![MemberIdentity { member_id, ..MemberIdentity::default() }];
     }
     let waiting = check_group(context, Operation::Read, &group)
-        .and_then(|()| submit(context, &group, Request::Leave(request), actions));
+        .and_then(|()| submit(context, &group, requests::Leave(request), actions));
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
-            Ok(Reply::Leave(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a leave: {other:?}"),
+            Ok(response) => response,
             Err(code) => LeaveGroupResponse { error_code: code.number(), ..LeaveGroupResponse::default() },
         };
         if version < MANY_LEAVE

@@ -2,7 +2,7 @@
 //! heartbeat added ids that members choose themselves, and regular expressions; version 1 of the description the
 //! members' types.
 
-use highwater_core::group::{ConsumerHeartbeat, Reply, Request};
+use highwater_core::group::{ConsumerHeartbeat, requests};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_describe_response::DescribedGroup;
@@ -34,14 +34,13 @@ pub(crate) fn heartbeat(
         Err(rejected) => return context.respond(&rejected),
     };
     heartbeat.viewer = context.viewer();
-    let waiting = submit(context, &group, Request::ConsumerHeartbeat(heartbeat), actions);
+    let waiting = submit(context, &group, requests::ConsumerHeartbeat(heartbeat), actions);
     context.respond_later(async move {
         match coordinator_reply(waiting).await {
-            Ok(Reply::ConsumerHeartbeat(response)) => {
+            Ok(response) => {
                 pace_waiting_member(response.error_code).await;
                 response
             }
-            Ok(other) => unreachable!("unexpected reply to a heartbeat: {other:?}"),
             Err(code) => heartbeat_failed(code),
         }
     })
@@ -79,7 +78,7 @@ pub(crate) fn describe(
     let mut growth = Growth::start();
     let waiting: Vec<_> = distinct(request.group_ids, String::clone)
         .map(|group| {
-            let look = Request::DescribeConsumer(group.clone());
+            let look = requests::DescribeConsumer(group.clone());
             let waiting = check_group(context, Operation::Describe, &group)
                 .and_then(|()| check_growth(&mut growth))
                 .and_then(|()| submit(context, &group, look, actions));
@@ -93,8 +92,7 @@ pub(crate) fn describe(
         let mut groups = Vec::new();
         for (group_id, waiting) in waiting {
             let mut group = match coordinator_reply(waiting).await {
-                Ok(Reply::DescribeConsumer(group)) => group,
-                Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
+                Ok(group) => group,
                 Err(code) => DescribedGroup { error_code: code.number(), group_id, ..DescribedGroup::default() },
             };
             if !may_see_topics(&rights, &group) {

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::controller::image::Image;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -82,14 +83,14 @@ pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str
     let id = shell.node.random_id();
     let fixed = Arc::clone(shell.node.static_config());
     let request = if topic == OFFSETS_TOPIC {
-        Request::CreateOffsetsTopic { id, fixed }
+        requests::CreateOffsetsTopic { id, fixed }.erase()
     } else {
-        Request::CreateTransactionsTopic { id, fixed }
+        requests::CreateTransactionsTopic { id, fixed }.erase()
     };
     let created = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     match created.await {
-        Ok(Reply::CreateTopics(created)) => {
+        Ok(created) => {
             shell.notifiers.reconciler.notify();
             for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
                 let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
@@ -104,7 +105,6 @@ pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str
                 tracing::error!(topic, reason = failed.error_message, "failed to create the topic of the coordinators");
             }
         }
-        Ok(other) => unreachable!("unexpected reply of the controller: {other:?}"),
         Err(refusal) => {
             tracing::warn!(topic, %refusal, "the controller rejected the creation of the topic of the coordinators")
         }

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use highwater_core::group::{Reply, ReportedQueue, Request};
+use highwater_core::group::{ReportedQueue, requests};
 use highwater_core::queue::Origin;
 use highwater_node::Node;
 use highwater_protocol::acl::Operation;
@@ -83,12 +83,13 @@ fn measure(node: &Node, offset: Result<LocalOffset, ErrorCode>) -> DescribedLag 
 fn describe_delayed(context: &RequestContext, request: &DescribeLagsRequest, actions: &mut Actions) -> Answer {
     let group = &request.share_group;
     let wants_depths = request.wants_depths;
-    let waiting = submit_share(context, Operation::Describe, group, Request::DescribeQueues(group.to_owned()), actions);
+    let waiting =
+        submit_share(context, Operation::Describe, group, requests::DescribeQueues(group.to_owned()), actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         let mut response = DescribeLagsResponse { error_message: None, ..DescribeLagsResponse::default() };
         match coordinator_reply(waiting).await {
-            Ok(Reply::DescribeQueues(mut queues)) => {
+            Ok(mut queues) => {
                 response.is_http_queue = queues.iter().any(|queue| queue.origin.is_own_tool());
                 response.has_safe_defaults = queues.iter().any(|queue| queue.origin == Origin::Tools);
                 retain_visible(&owned_context, &mut queues);
@@ -106,7 +107,6 @@ fn describe_delayed(context: &RequestContext, request: &DescribeLagsRequest, act
                     }
                 }
             }
-            Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
             Err(code) => {
                 response.error_code = code.number();
                 response.error_message = message_of(code);

@@ -3,7 +3,7 @@
 //!
 //! Without a group id, it is about all groups that this node coordinates, and has one range for each queue.
 
-use highwater_core::group::{Reply, ReportedFailures, Request};
+use highwater_core::group::{ReportedFailures, requests};
 use highwater_core::queue::FailedRange;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -25,8 +25,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeFailedRecordsR
         let mut reports = Vec::new();
         for waiting in submit(&owned_context, &request) {
             match coordinator_reply(waiting).await {
-                Ok(Reply::DescribeFailures(more)) => reports.extend(more),
-                Ok(other) => unreachable!("unexpected reply to a request for failed records: {other:?}"),
+                Ok(more) => reports.extend(more),
                 // Another node reports these groups.
                 Err(ErrorCode::NotCoordinator) if request.group_id.is_empty() => {}
                 Err(code) => {
@@ -43,16 +42,19 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeFailedRecordsR
     })
 }
 
-fn submit(context: &RequestContext, request: &DescribeFailedRecordsRequest) -> Vec<PendingReply> {
+fn submit(
+    context: &RequestContext,
+    request: &DescribeFailedRecordsRequest,
+) -> Vec<PendingReply<Vec<ReportedFailures>>> {
     let mut actions = Actions::default();
     let mut waiting = Vec::new();
     if request.group_id.is_empty() {
         for coordinator in context.shell.node.groups() {
-            waiting.push(submit_to(context, &coordinator, Request::SummarizeFailures, &mut actions));
+            waiting.push(submit_to(context, &coordinator, requests::SummarizeFailures, &mut actions));
         }
     } else {
         let max_bytes = usize::try_from(request.max_bytes).unwrap_or(0).min(FAILED_RANGES_BYTES);
-        let describe = Request::DescribeFailures { group: request.group_id.clone(), max_bytes };
+        let describe = requests::DescribeFailures { group: request.group_id.clone(), max_bytes };
         waiting.push(submit_share(context, Operation::Describe, &request.group_id, describe, &mut actions));
     }
     actions.run(&context.shell.notifiers);

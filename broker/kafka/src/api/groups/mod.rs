@@ -19,7 +19,8 @@ use std::time::Duration;
 use highwater_core::group::{Reply, Request};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::machine::Machine;
-use highwater_node::{Replica, ReplicaError, coordinator_partition};
+use highwater_core::typed_request::{AnyRequest, FromReply, TypedRequest};
+use highwater_node::{Replica, ReplicaError, TypedReply, coordinator_partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::actions::Actions;
@@ -31,11 +32,16 @@ use super::request::RequestContext;
 
 const WAITING_MEMBER_PAUSE: Duration = Duration::from_millis(500);
 
-/// A coordinator's pending reply.
-type PendingReply = Result<highwater_node::Reply<Reply>, ErrorCode>;
+/// A group coordinator's pending reply of the type `T`, or why the request was not submitted.
+type PendingReply<T> = Result<TypedReply<Reply, T>, ErrorCode>;
 
 /// Submits a request to a group's coordinator.
-fn submit(context: &RequestContext, group_id: &str, request: Request, actions: &mut Actions) -> PendingReply {
+fn submit<R: TypedRequest<Request>>(
+    context: &RequestContext,
+    group_id: &str,
+    request: R,
+    actions: &mut Actions,
+) -> PendingReply<R::Reply> {
     let shell = &context.shell;
     let image = shell.image();
     if image.is_restoring() {
@@ -49,12 +55,18 @@ fn submit(context: &RequestContext, group_id: &str, request: Request, actions: &
 }
 
 /// Submits a request to a coordinator on this node.
-pub(super) fn submit_to<M: Machine>(
+pub(super) fn submit_to<M: Machine<Request: AnyRequest>, R: TypedRequest<M::Request>>(
     context: &RequestContext,
     coordinator: &Arc<Replica<M>>,
-    request: M::Request,
+    request: R,
     actions: &mut Actions,
-) -> Result<highwater_node::Reply<M::Reply>, ErrorCode> {
+) -> Result<TypedReply<M::Reply, R::Reply>, ErrorCode> {
+    check_serving(context, coordinator)?;
+    Ok(coordinator.ask(request, context.shell.clock(), actions))
+}
+
+/// Checks that a coordinator on this node can take requests.
+fn check_serving<M: Machine>(context: &RequestContext, coordinator: &Arc<Replica<M>>) -> Result<(), ErrorCode> {
     if coordinator.serving().is_none() {
         let topic = coordinator.key().topic_id;
         let partition = coordinator.key().partition;
@@ -69,11 +81,13 @@ pub(super) fn submit_to<M: Machine>(
             _ => ErrorCode::CoordinatorLoadInProgress,
         });
     }
-    Ok(coordinator.submit(request, context.shell.clock(), actions))
+    Ok(())
 }
 
 /// Waits for a coordinator's reply, or for an error.
-pub(super) async fn coordinator_reply<R>(waiting: Result<highwater_node::Reply<R>, ErrorCode>) -> Result<R, ErrorCode> {
+pub(super) async fn coordinator_reply<Any, T: FromReply<Any>>(
+    waiting: Result<TypedReply<Any, T>, ErrorCode>,
+) -> Result<T, ErrorCode> {
     waiting?.await.map_err(|refusal| match refusal {
         ReplicaError::NotLeader { .. } | ReplicaError::Closing => ErrorCode::NotCoordinator,
         ReplicaError::Offline { .. }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
-use highwater_core::group::{OffsetsTransaction, Reply, Request};
+use highwater_core::group::{OffsetsTransaction, requests};
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -126,20 +126,19 @@ fn decide_commit(
     } else if context.shell.node.check_space().is_err() {
         Some(Err(ErrorCode::CoordinatorNotAvailable))
     } else {
-        let request = Request::CommitOffsets { request, version: context.version, transaction };
+        let request = requests::CommitOffsets { request, version: context.version, transaction };
         Some(submit(context, &group, request, actions))
     };
     async move {
         let mut topics = rejected;
         if let Some(waiting) = waiting {
             match coordinator_reply(waiting).await {
-                Ok(Reply::CommitOffsets(response)) => {
+                Ok(response) => {
                     if let Some(context) = resetter {
                         resets::report(&context, &group, &sent, &response.topics);
                     }
                     topics.extend(response.topics);
                 }
-                Ok(other) => unreachable!("unexpected reply to a commit: {other:?}"),
                 Err(code) => topics.extend(sent.iter().map(|topic| commit_failed(topic, code))),
             }
         }
@@ -249,7 +248,7 @@ struct PendingFetch {
     /// The request, without the rejected topics.
     group: OffsetFetchRequestGroup,
     rejected: Vec<OffsetFetchResponseTopics>,
-    reply: PendingReply,
+    reply: PendingReply<OffsetFetchResponseGroup>,
 }
 
 pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actions: &mut Actions) -> Answer {
@@ -296,7 +295,7 @@ fn start_fetch(
     }
 
     let rejected = take_rejected(rights, &mut group);
-    let request = Request::FetchOffsets { request: group.clone(), requires_stable };
+    let request = requests::FetchOffsets { request: group.clone(), requires_stable };
     let reply = submit(rights.context, &group.group_id, request, actions);
     PendingFetch { group, rejected, reply }
 }
@@ -304,9 +303,8 @@ fn start_fetch(
 async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFetchResponseGroup {
     let PendingFetch { group, rejected, reply } = fetch;
     let mut response = match coordinator_reply(reply).await {
-        Ok(Reply::FetchOffsets(response)) if fits_into_memory(&response) => response,
-        Ok(Reply::FetchOffsets(_)) => fetch_failed(&group, ErrorCode::CoordinatorLoadInProgress),
-        Ok(other) => unreachable!("unexpected reply to an offset fetch: {other:?}"),
+        Ok(response) if fits_into_memory(&response) => response,
+        Ok(_) => fetch_failed(&group, ErrorCode::CoordinatorLoadInProgress),
         Err(code) => fetch_failed(&group, code),
     };
     if response.error_code != 0 {
@@ -419,11 +417,10 @@ pub(crate) fn delete_offsets(
     request.topics.retain(|topic| !topic.partitions.is_empty());
     let group = request.group_id.clone();
     let waiting = check_group(context, Operation::Delete, &group)
-        .and_then(|()| submit(context, &group, Request::DeleteOffsets(request), actions));
+        .and_then(|()| submit(context, &group, requests::DeleteOffsets(request), actions));
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
-            Ok(Reply::DeleteOffsets(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a deletion of offsets: {other:?}"),
+            Ok(response) => response,
             Err(code) => OffsetDeleteResponse { error_code: code.number(), ..OffsetDeleteResponse::default() },
         };
         if response.error_code == 0 {

@@ -1,6 +1,7 @@
 //! Members of share groups (KIP-932): ShareGroupHeartbeat (key 76) and ShareGroupDescribe (77), both in version 1.
 
-use highwater_core::group::{Reply, Request, ShareHeartbeat};
+use highwater_core::group::{Request, ShareHeartbeat, requests};
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::share_group_describe_response::DescribedGroup;
@@ -30,16 +31,15 @@ pub(crate) fn heartbeat(
     }
     let client = (context.client_id.clone().unwrap_or_default(), context.client_host());
     let waiting = match ShareHeartbeat::new(request, client) {
-        Ok(heartbeat) => submit(context, &group, Request::ShareHeartbeat(heartbeat), actions),
+        Ok(heartbeat) => submit(context, &group, requests::ShareHeartbeat(heartbeat), actions),
         Err(rejected) => return context.respond(&rejected),
     };
     context.respond_later(async move {
         match coordinator_reply(waiting).await {
-            Ok(Reply::ShareHeartbeat(response)) => {
+            Ok(response) => {
                 pace_waiting_member(response.error_code).await;
                 response
             }
-            Ok(other) => unreachable!("unexpected reply to a heartbeat: {other:?}"),
             Err(code) => heartbeat_failed(code),
         }
     })
@@ -52,7 +52,7 @@ pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequ
     let mut waiting = Vec::new();
     let mut growth = Growth::start();
     for group in distinct(request.group_ids, String::clone) {
-        let describe = Request::DescribeShare(group.clone());
+        let describe = requests::DescribeShare(group.clone());
         let reply = check_growth(&mut growth)
             .and_then(|()| submit_share(context, Operation::Describe, &group, describe, actions));
         waiting.push((reply, group));
@@ -64,12 +64,11 @@ pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequ
         let mut groups = Vec::new();
         for (waiting, group_id) in waiting {
             let mut group = match coordinator_reply(waiting).await {
-                Ok(Reply::DescribeShare(group)) if may_see_topics(&rights, &group) => group,
-                Ok(Reply::DescribeShare(_)) => {
+                Ok(group) if may_see_topics(&rights, &group) => group,
+                Ok(_) => {
                     let message = "the group uses topics that the client may not see";
                     describe_failed(group_id, ErrorCode::TopicAuthorizationFailed, Some(message.to_owned()))
                 }
-                Ok(other) => unreachable!("unexpected reply to a describe request: {other:?}"),
                 Err(code) => describe_failed(group_id, code, message_of(code)),
             };
             if request.include_authorized_operations && group.error_code == 0 {
@@ -82,13 +81,13 @@ pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequ
 }
 
 /// Submits a request about a share group, if the client may use the group and the cluster has share groups.
-pub(super) fn submit_share(
+pub(super) fn submit_share<R: TypedRequest<Request>>(
     context: &RequestContext,
     operation: Operation,
     group: &str,
-    request: Request,
+    request: R,
     actions: &mut Actions,
-) -> PendingReply {
+) -> PendingReply<R::Reply> {
     check_group(context, operation, group)?;
     check_feature(context)?;
     submit(context, group, request, actions)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
-use highwater_core::group::{Reply, ReportedQueue, Request};
+use highwater_core::group::{ReportedQueue, requests};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic;
@@ -57,7 +57,7 @@ pub(crate) fn describe(
     let mut waiting = Vec::new();
     let mut growth = Growth::start();
     for group in distinct(request.groups, |group| group.group_id.clone()) {
-        let describe = Request::DescribeQueues(group.group_id.clone());
+        let describe = requests::DescribeQueues(group.group_id.clone());
         let reply = check_growth(&mut growth)
             .and_then(|()| submit_share(context, Operation::Describe, &group.group_id, describe, actions));
         waiting.push((reply, group));
@@ -68,10 +68,7 @@ pub(crate) fn describe(
         for (waiting, RequestedGroup { group_id, topics }) in waiting {
             let mut group = DescribedGroup { group_id, ..DescribedGroup::default() };
             match coordinator_reply(waiting).await {
-                Ok(Reply::DescribeQueues(queues)) => {
-                    group.topics = describe_topics(&owned_context, topics, queues).await
-                }
-                Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
+                Ok(queues) => group.topics = describe_topics(&owned_context, topics, queues).await,
                 Err(code) => {
                     group.error_code = code.number();
                     group.error_message = message_of(code);
@@ -166,11 +163,10 @@ pub(crate) fn alter(
     let denied: Vec<_> = denied.map(reset_denied).collect();
     let group = request.group_id.clone();
     let epochs = leader_epochs(&context.shell, &request);
-    let waiting = submit_share(context, Operation::Read, &group, Request::ResetQueues(request, epochs), actions);
+    let waiting = submit_share(context, Operation::Read, &group, requests::ResetQueues(request, epochs), actions);
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
-            Ok(Reply::ResetQueues(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a reset of queues: {other:?}"),
+            Ok(response) => response,
             Err(code) => AlterShareGroupOffsetsResponse {
                 error_code: code.number(),
                 error_message: message_of(code),
@@ -219,11 +215,10 @@ pub(crate) fn delete(
     });
     let denied: Vec<_> = denied.collect();
     let group = request.group_id.clone();
-    let waiting = submit_share(context, Operation::Delete, &group, Request::DeleteQueues(request), actions);
+    let waiting = submit_share(context, Operation::Delete, &group, requests::DeleteQueues(request), actions);
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
-            Ok(Reply::DeleteQueues(response)) => response,
-            Ok(other) => unreachable!("unexpected reply to a deletion of queues: {other:?}"),
+            Ok(response) => response,
             Err(code) => DeleteShareGroupOffsetsResponse {
                 error_code: code.number(),
                 error_message: message_of(code),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use highwater_core::config::declared::broker::DELETE_TOPIC_ENABLE;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_features::backup::{back_up_last, gets_last_backup};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -19,7 +19,7 @@ use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::RequestContext;
-use super::errors::controller_code;
+use super::errors::controller_error_code;
 use super::rights::{Rights, missing_right};
 use super::timeouts::{has_time, request_timeout};
 
@@ -138,12 +138,12 @@ fn submit(
     denied: Vec<DeletableTopicResult>,
     actions: &mut Actions,
 ) -> BoxFuture<'static, DeleteTopicsResponse> {
-    let reply = shell.ask_controller(Request::DeleteTopics(request), within, actions);
+    let reply = shell.ask_controller(requests::DeleteTopics(request), within, actions);
     let shell = Arc::clone(shell);
     Box::pin(async move {
         let mut response = match reply.await {
-            Ok(Reply::DeleteTopics(response)) => response,
-            other => delete_topics_failed(all, controller_code(other)),
+            Ok(response) => response,
+            Err(error) => delete_topics_failed(all, controller_error_code(&error)),
         };
         shell.notifiers.reconciler.notify();
         response.responses.extend(denied);

@@ -1,6 +1,5 @@
 //! Kafka's error codes for what replicas and the controller reject.
 
-use highwater_core::controller::Reply;
 use highwater_core::rejection::Rejection;
 use highwater_node::{Partition, ReplicaError};
 use highwater_protocol::error_code::ErrorCode;
@@ -36,30 +35,18 @@ pub(crate) fn controller_error_code(rejection: &ReplicaError) -> ErrorCode {
     }
 }
 
-/// Same, for a caller that has taken the reply that it expects.
-pub(crate) fn controller_code(reply: Result<Reply, ReplicaError>) -> ErrorCode {
-    match reply {
-        Ok(other) => unreachable!("the controller answered {other:?} to another question"),
-        Err(rejection) => controller_error_code(&rejection),
-    }
+/// Returns the outcome of a command that the controller accepts or rejects, or why it has done neither.
+pub(crate) fn controller_outcome(reply: Result<Result<(), Rejection>, ReplicaError>) -> Result<(), Rejection> {
+    reply.map_err(|error| unconfirmed(&error))?
 }
 
-/// Returns the outcome of a request that the controller only accepts or rejects.
-pub(crate) fn controller_outcome(reply: Result<Reply, ReplicaError>) -> Result<(), Rejection> {
-    match reply {
-        Ok(Reply::Accepted) => Ok(()),
-        Ok(Reply::Rejected { code, message }) => Err(Rejection::new(code, message)),
-        other => Err(unconfirmed(other)),
-    }
-}
-
-/// Returns the rejection for a caller that has taken the replies that it expects.
-pub(crate) fn unconfirmed(reply: Result<Reply, ReplicaError>) -> Rejection {
-    let message = match reply {
-        Err(ReplicaError::NoMemory) => NO_MEMORY,
+/// Returns the rejection for a command that the controller has not answered.
+pub(crate) fn unconfirmed(error: &ReplicaError) -> Rejection {
+    let message = match error {
+        ReplicaError::NoMemory => NO_MEMORY,
         _ => "the controller does not answer: see `highwater cluster health`",
     };
-    Rejection::new(controller_code(reply), message.to_owned())
+    Rejection::new(controller_error_code(error), message.to_owned())
 }
 
 /// Reserves the memory of a long list in a response. Without any, it returns a retriable rejection with this advice.

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use highwater_client::embedded::explain_denial;
-use highwater_core::controller::Request;
 use highwater_core::controller::subscriptions::{
     self, CONFLICT, Edit, Edited, SECRET_BYTES, SECRET_URL, URL, is_public_setting, not_found, origin_of,
 };
+use highwater_core::controller::{Request, requests};
+use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
@@ -69,16 +70,16 @@ async fn operate(
             let Edited { subscription, secret, changed } = edit(context, request, operation == Create).await?;
             response.secret = if request.validate_only { None } else { secret };
             response.changed = changed;
-            Request::PutSubscription(Box::new(subscription))
+            requests::PutSubscription(Box::new(subscription)).erase()
         }
         _ if !request.settings.is_empty() => {
             return Err(invalid("only creating and altering take settings".to_owned()));
         }
         Pause | Resume => {
             subscriptions::check_level(&image)?;
-            Request::PutSubscription(Box::new(stored()?.with_paused(operation == Pause)))
+            requests::PutSubscription(Box::new(stored()?.with_paused(operation == Pause))).erase()
         }
-        Delete => Request::DeleteSubscription { name: request.name.clone(), id: stored()?.id },
+        Delete => requests::DeleteSubscription { name: request.name.clone(), id: stored()?.id }.erase(),
     };
     if !request.validate_only {
         ask_controller(&context.shell, change).await?;
@@ -134,7 +135,10 @@ fn require(context: &RequestContext, operation: Operation, resource: Resource<'_
     })
 }
 
-async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Rejection> {
+async fn ask_controller(
+    shell: &Arc<Shell>,
+    request: impl TypedRequest<Request, Reply = Result<(), Rejection>>,
+) -> Result<(), Rejection> {
     let mut actions = Actions::default();
     let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
@@ -13,7 +13,7 @@ use highwater_services::security::access::Resource;
 use tokio::time::Instant;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
-use crate::api::request::errors::controller_code;
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
 
@@ -49,13 +49,13 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
         response.results.extend(denied);
         return context.respond(&CreatePartitionsResponse { throttle_time_ms, ..response });
     }
-    let reply = shell.ask_controller(Request::CreatePartitions(request), within, actions);
+    let reply = shell.ask_controller(requests::CreatePartitions(request), within, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         let shell = &owned_context.shell;
         let mut response = match reply.await {
-            Ok(Reply::CreatePartitions(response)) => response,
-            other => create_partitions_failed(requested.clone(), controller_code(other)),
+            Ok(response) => response,
+            Err(error) => create_partitions_failed(requested.clone(), controller_error_code(&error)),
         };
         shell.notifiers.reconciler.notify();
         let counts: BTreeMap<String, i32> = requested.into_iter().collect();

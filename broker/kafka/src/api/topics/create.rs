@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::controller::image::ResourceType;
-use highwater_core::controller::{Reply, Request};
+use highwater_core::controller::requests;
 use highwater_node::ReplicaError;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings, topic_resource};
-use crate::api::request::errors::{NO_MEMORY, controller_code};
+use crate::api::request::errors::{NO_MEMORY, controller_error_code};
 use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
@@ -77,14 +77,14 @@ fn create(
 
     let ids = names.iter().map(|_| shell.node.random_id()).collect();
     let fixed = Arc::clone(shell.node.static_config());
-    let reply = shell.ask_controller(Request::CreateTopics { request, ids, fixed }, within, actions);
+    let reply = shell.ask_controller(requests::CreateTopics { request, ids, fixed }, within, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         let shell = &owned_context.shell;
         let mut response = match reply.await {
-            Ok(Reply::CreateTopics(response)) => response,
+            Ok(response) => response,
             Err(ReplicaError::NoMemory) => too_large(names),
-            other => all_failed(names, controller_code(other)),
+            Err(error) => all_failed(names, controller_error_code(&error)),
         };
         shell.notifiers.reconciler.notify();
 

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use highwater_core::config::declared::broker::{AUTO_CREATE_TOPICS_ENABLE, NUM_PARTITIONS};
 use highwater_core::controller::image::{Image, Partition, Topic};
+use highwater_core::controller::requests;
 use highwater_core::controller::topics::{check_topic_name, is_internal};
-use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
@@ -99,12 +99,12 @@ fn create_and_answer(
         create.topics.push(CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() });
     }
     let fixed = Arc::clone(shell.node.static_config());
-    let created = shell.ask_controller(Request::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
+    let created = shell.ask_controller(requests::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         let shell = &owned_context.shell;
         let mut at_limit = BTreeSet::new();
-        if let Ok(Reply::CreateTopics(created)) = created.await {
+        if let Ok(created) = created.await {
             at_limit = rejected_by_limits(&shell.image(), &created);
             shell.notifiers.reconciler.notify();
             for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {

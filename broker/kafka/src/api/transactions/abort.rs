@@ -1,6 +1,6 @@
 //! Reports who aborts the transaction of another producer: `highwater txn abort`, or a new instance of that producer.
 
-use highwater_core::txn::{Reply, Request};
+use highwater_core::txn::requests;
 use highwater_protocol::error_code::ErrorCode;
 
 use super::ask;
@@ -18,7 +18,7 @@ pub(super) struct AbortReport<'a> {
 impl<'a> AbortReport<'a> {
     /// Returns one if the id has an open transaction.
     pub(super) async fn of(context: &'a RequestContext, id: &'a str) -> Option<Self> {
-        let Ok(Reply::Described(found)) = ask(context, id, Request::Describe(id.into())).await else { return None };
+        let found = ask(context, id, requests::Describe(id.into())).await.ok()?;
         found.is_ongoing().then(|| Self { context, id, producer_id: found.producer.id, code: None })
     }
 

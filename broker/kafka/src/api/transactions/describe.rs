@@ -1,7 +1,7 @@
 //! DescribeTransactions (key 65) and ListTransactions (66).
 
 use highwater_core::group::compile_regex;
-use highwater_core::txn::{Description, Reply, Request};
+use highwater_core::txn::{Description, requests};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
@@ -35,11 +35,10 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRe
                 Err(code) => Err(code),
                 Ok(()) if id.is_empty() => Err(ErrorCode::InvalidRequest),
                 Ok(()) if growth.check().is_err() => Err(ErrorCode::CoordinatorLoadInProgress),
-                Ok(()) => ask(&context_later, &id, Request::Describe(id.as_str().into())).await,
+                Ok(()) => ask(&context_later, &id, requests::Describe(id.as_str().into())).await,
             };
             transaction_states.push(match described {
-                Ok(Reply::Described(found)) => describe_one(&context_later, *found),
-                Ok(other) => unreachable!("unexpected reply to DescribeTransactions: {other:?}"),
+                Ok(found) => describe_one(&context_later, found),
                 Err(code) => {
                     TransactionState { error_code: code.number(), transactional_id: id, ..TransactionState::default() }
                 }
@@ -97,15 +96,14 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
         let mut actions = Actions::default();
         let mut pending = Vec::new();
         for coordinator in context_later.shell.node.txns() {
-            pending.push(submit_to(&context_later, &coordinator, Request::List, &mut actions));
+            pending.push(submit_to(&context_later, &coordinator, requests::List, &mut actions));
         }
         actions.run(&context_later.shell.notifiers);
 
         let mut transactions = Vec::new();
         for pending in pending {
             match coordinator_reply(pending).await {
-                Ok(Reply::Listed(listed)) => transactions.extend(listed),
-                Ok(other) => unreachable!("unexpected reply to ListTransactions: {other:?}"),
+                Ok(listed) => transactions.extend(listed),
                 Err(ErrorCode::NotCoordinator) => {}
                 Err(code) => return list_failed(code),
             }

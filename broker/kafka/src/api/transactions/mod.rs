@@ -15,7 +15,8 @@ use highwater_core::controller::image::Image;
 use highwater_core::effect::ListedPartition;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::producer::ProducerIdAndEpoch;
-use highwater_core::txn::{Reply, Request};
+use highwater_core::txn::{ProducerReply, RECONNECT, Reply, Request, requests};
+use highwater_core::typed_request::{FromReply, TypedRequest};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -47,37 +48,42 @@ const INIT_KNOWS_FENCED: i16 = 4;
 const ADD_KNOWS_FENCED: i16 = 2;
 const END_KNOWS_FENCED: i16 = 2;
 
-/// The error of a request that has to be repeated on a new connection. No client gets it.
-const RECONNECT: ErrorCode = ErrorCode::NetworkException;
-
 /// Returns the error code that a client's version knows.
 fn known_code(code: ErrorCode, version: i16, knows_fenced: i16) -> ErrorCode {
     if code == ErrorCode::ProducerFenced && version < knows_fenced { ErrorCode::InvalidProducerEpoch } else { code }
 }
 
-/// Asks the coordinator of a transactional id. Gives it an unused producer id if it needs one.
-async fn ask(context: &RequestContext, id: &str, mut request: Request) -> Result<Reply, ErrorCode> {
+/// Asks the coordinator of a transactional id.
+async fn ask<T: FromReply<Reply> + Send + 'static>(
+    context: &RequestContext,
+    id: &str,
+    request: impl TypedRequest<Request, Reply = Result<T, ErrorCode>>,
+) -> Result<T, ErrorCode> {
+    let pending = {
+        let image = context.shell.image();
+        let topic = image.topic(TRANSACTIONS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
+        let coordinator = context.shell.node.txn(topic.id, coordinator_partition(topic, id));
+        let mut actions = Actions::default();
+        let request = requests::on_connection(context.client.connection, request);
+        let pending = submit_to(context, &coordinator.ok_or(ErrorCode::NotCoordinator)?, request, &mut actions);
+        actions.run(&context.shell.notifiers);
+        pending
+    };
+    coordinator_reply(pending).await?
+}
+
+/// Asks the coordinator of a transactional id for the producer to use from now on. `request` gets an unused producer id
+/// once the coordinator needs one.
+async fn ask_for_producer<R: TypedRequest<Request, Reply = Result<ProducerReply, ErrorCode>>>(
+    context: &RequestContext,
+    id: &str,
+    request: impl Fn(Option<i64>) -> R,
+) -> Result<ProducerIdAndEpoch, ErrorCode> {
+    let mut unused_id = None;
     loop {
-        let pending = {
-            let image = context.shell.image();
-            let topic = image.topic(TRANSACTIONS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
-            let coordinator = context.shell.node.txn(topic.id, coordinator_partition(topic, id));
-            let mut actions = Actions::default();
-            let request = Request::OnConnection(context.client.connection, Box::new(request.clone()));
-            let pending = submit_to(context, &coordinator.ok_or(ErrorCode::NotCoordinator)?, request, &mut actions);
-            actions.run(&context.shell.notifiers);
-            pending
-        };
-        match coordinator_reply(pending).await? {
-            Reply::NeedsProducerId => {
-                let new_id = Some(next_id(context).await?);
-                if let Request::Init { unused_id, .. } | Request::End { unused_id, .. } = &mut request {
-                    *unused_id = new_id;
-                }
-            }
-            Reply::OutdatedConnection => return Err(RECONNECT),
-            Reply::Rejected(code) => return Err(code),
-            reply => return Ok(reply),
+        match ask(context, id, request(unused_id)).await? {
+            ProducerReply::Producer(producer) => return Ok(producer),
+            ProducerReply::NeedsProducerId => unused_id = Some(next_id(context).await?),
         }
     }
 }
@@ -90,16 +96,15 @@ pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerI
     let context_later = context.clone();
     context.respond_later(async move {
         let abort = if producer.is_none() { abort::AbortReport::of(&context_later, &id).await } else { None };
-        let request = Request::Init { id: id.as_str().into(), timeout_ms, producer, unused_id: None };
-        let reply = ask(&context_later, &id, request).await;
+        let request = |unused_id| requests::Init { id: id.as_str().into(), timeout_ms, producer, unused_id };
+        let reply = ask_for_producer(&context_later, &id, request).await;
         if let Some(abort) = abort {
             abort.finish(reply.as_ref().err().copied().unwrap_or(ErrorCode::None));
         }
         match reply {
-            Ok(Reply::Producer(ProducerIdAndEpoch { id, epoch })) => {
+            Ok(ProducerIdAndEpoch { id, epoch }) => {
                 InitProducerIdResponse { producer_id: id, producer_epoch: epoch, ..Default::default() }
             }
-            Ok(other) => unreachable!("unexpected reply to InitProducerId: {other:?}"),
             Err(code) => init_failed(known_code(code, context_later.version, INIT_KNOWS_FENCED)),
         }
     })
@@ -115,21 +120,16 @@ pub(crate) fn end(context: &RequestContext, request: EndTxnRequest, _: &mut Acti
         return context.respond(&failed(ErrorCode::InvalidRequest));
     }
     let renews_epoch = context.version >= END_RENEWS_EPOCH;
-    let end = Request::End {
-        id: id.as_str().into(),
-        producer: ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch },
-        result: if request.committed { Marker::Commit } else { Marker::Abort },
-        renews_epoch,
-        unused_id: None,
-    };
+    let producer = ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch };
+    let result = if request.committed { Marker::Commit } else { Marker::Abort };
     let context_later = context.clone();
     context.respond_or_reconnect(async move {
-        Some(match ask(&context_later, &id, end).await {
-            Ok(Reply::Ended(ProducerIdAndEpoch { id, epoch })) if renews_epoch => {
+        let end = |unused_id| requests::End { id: id.as_str().into(), producer, result, renews_epoch, unused_id };
+        Some(match ask_for_producer(&context_later, &id, end).await {
+            Ok(ProducerIdAndEpoch { id, epoch }) if renews_epoch => {
                 EndTxnResponse { producer_id: id, producer_epoch: epoch, ..EndTxnResponse::default() }
             }
-            Ok(Reply::Ended(_)) => EndTxnResponse::default(),
-            Ok(other) => unreachable!("unexpected reply to EndTxn: {other:?}"),
+            Ok(_) => EndTxnResponse::default(),
             Err(RECONNECT) => return None,
             Err(code) => failed(known_code(code, context_later.version, END_KNOWS_FENCED)),
         })
@@ -228,12 +228,12 @@ async fn decide(
     let producer = ProducerIdAndEpoch { id: transaction.producer_id, epoch: transaction.producer_epoch };
     let shared: Arc<str> = id.as_str().into();
     if !transaction.verify_only {
-        let request = Request::Add { id: shared, producer, partitions, renews_epoch: false };
+        let request = requests::Add { id: shared, producer, partitions, renews_epoch: false };
         return ask(context, id, request).await.map(drop);
     }
     for named in partitions {
         let partition = (named.topic_id, named.partition);
-        ask(context, id, Request::Verify { id: Arc::clone(&shared), producer, partition }).await?;
+        ask(context, id, requests::Verify { id: Arc::clone(&shared), producer, partition }).await?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 
 use highwater_core::config::declared::broker::TRANSACTION_MAX_TIMEOUT_MS;
 use highwater_core::controller::topics::check_topic_name;
-use highwater_core::controller::{self, PRODUCER_ID_BLOCK};
+use highwater_core::controller::{PRODUCER_ID_BLOCK, requests};
 use highwater_core::data;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -73,12 +73,10 @@ pub(super) async fn next_id(context: &RequestContext) -> Result<i64, ErrorCode> 
             return Ok(id);
         }
         let mut actions = Actions::default();
-        let request = controller::Request::AllocateProducerIds;
-        let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+        let reply = shell.ask_controller(requests::AllocateProducerIds, CONTROLLER_WAIT, &mut actions);
         actions.run(&shell.notifiers);
         match reply.await {
-            Ok(controller::Reply::ProducerIds(first)) => shell.node.producer_ids().refill(first, PRODUCER_ID_BLOCK),
-            Ok(other) => unreachable!("the controller answered {other:?} to another question"),
+            Ok(first) => shell.node.producer_ids().refill(first, PRODUCER_ID_BLOCK),
             Err(refusal) => {
                 let code = controller_error_code(&refusal);
                 return Err(if code == ErrorCode::NotController { ErrorCode::CoordinatorNotAvailable } else { code });

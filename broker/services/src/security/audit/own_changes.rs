@@ -1,8 +1,8 @@
 //! The lines for changes that a mirror or a restore makes.
 
-use highwater_core::controller::Reply;
 use highwater_core::controller::security::NODE_PRINCIPAL;
 use highwater_core::controller::summary::Summary;
+use highwater_core::rejection::Rejection;
 use highwater_protocol::api::ApiKey;
 
 use super::{Audit, AuditEvent, EventKind};
@@ -23,8 +23,8 @@ impl<'a> OwnChanges<'a> {
     }
 
     /// Takes the controller's reply.
-    pub fn finish(mut self, reply: &Reply) {
-        if matches!(reply, Reply::Rejected { .. }) {
+    pub fn finish<T>(mut self, reply: &Result<T, Rejection>) {
+        if reply.is_err() {
             self.changes.clear();
         }
         self.confirm();

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::Request;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Move, NodeAddress, Operation};
+use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation::Alter;
 use highwater_protocol::error_code::ErrorCode;
@@ -81,7 +81,7 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
     }
 
     let mut actions = Actions::default();
-    let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
+    let reply = shell.ask_controller(requests::Operate(operation), CONTROLLER_WAIT, &mut actions);
     actions.run(&shell.notifiers);
     controller_outcome(reply.await)?;
     Ok(moves)

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
+use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
+use highwater_core::typed_request::TypedRequest;
 use highwater_features::backup::{LostOffsets, Restore};
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
@@ -85,20 +86,20 @@ async fn change(
     operation: NodeOperation,
     chosen: &BTreeMap<PartitionId, u64>,
 ) -> Result<(), Rejection> {
-    let mut requests = Vec::new();
+    let mut commands = Vec::new();
     for (&(topic_id, partition), &raft_id) in chosen {
-        requests.push(match operation {
-            NodeOperation::RecoverEmpty => Request::RecoverEmpty { topic_id, partition, raft_id },
+        commands.push(match operation {
+            NodeOperation::RecoverEmpty => requests::RecoverEmpty { topic_id, partition, raft_id }.erase(),
             NodeOperation::RecoverFromBucket => {
-                Restore::new(shell, "", false)?.prepare_partition((topic_id, partition), raft_id).await?
+                Restore::new(shell, "", false)?.prepare_partition((topic_id, partition), raft_id).await?.erase()
             }
-            NodeOperation::ReplaceConflicting => Request::ReplaceReplica { topic_id, partition, raft_id },
-            _ => Request::RecoverPartition { topic_id, partition, raft_id },
+            NodeOperation::ReplaceConflicting => requests::ReplaceReplica { topic_id, partition, raft_id }.erase(),
+            _ => requests::RecoverPartition { topic_id, partition, raft_id }.erase(),
         });
     }
     let mut actions = Actions::default();
     let replies: Vec<_> =
-        requests.into_iter().map(|request| shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)).collect();
+        commands.into_iter().map(|request| shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)).collect();
     actions.run(&shell.notifiers);
     for reply in join_all(replies).await {
         controller_outcome(reply)?;
