@@ -8,7 +8,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
@@ -29,6 +28,7 @@ use crate::log::Log;
 pub use crate::log_dir::META;
 use crate::open_files::OpenFiles;
 use crate::segment::{Segment, base_offset_of, file_name, index_path, max_timestamp_of};
+use crate::shared_log::AllLogs;
 pub use crate::snapshots::Snapshot;
 use crate::terms::TermStart;
 use crate::{atomic_file, log_dir, recovery, snapshots};
@@ -499,7 +499,7 @@ pub fn recovered(
     let scratch: Arc<dyn Disk> = Arc::new(ScratchDisk::over(Arc::clone(disk)));
     let files = OpenFiles::new(scratch, DiskQueue::default(), OPEN_FILES, INDEX_BYTES);
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
-    let found = recovery::recover(&files, dir, id, &name, replayed, all_damaged, &Arc::new(AtomicU64::new(0)))?;
+    let found = recovery::recover(&files, dir, id, &name, replayed, all_damaged, &AllLogs::apart())?;
     Ok(RecoveredLog { log: found.log, damage: found.damage })
 }
 

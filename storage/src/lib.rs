@@ -39,6 +39,7 @@ mod recovery;
 pub mod scheduler;
 pub mod scrub;
 mod segment;
+mod segment_list;
 mod shared_log;
 mod snapshots;
 pub mod store;

@@ -87,6 +87,12 @@ pub const REWRITE_BYTES: usize = 1 << 20;
 /// The active segment gets a new index file after this many rows, internal frames and aborted transactions, which
 /// then leave the memory. Each takes at most 32 bytes.
 pub const RECENT_INDEX_ITEMS: usize = 16 * 1024;
+/// The first rows and internal frames of an active segment count as memory of its log, not against the budget for rows.
+pub const UNCOUNTED_ROW_BYTES: usize = 192;
+/// The memory of a sealed segment that is not loaded.
+pub const LISTED_SEGMENT_BYTES: usize = 128;
+/// The further memory of a loaded one, with its open file and its mapped index in the kernel.
+pub const LOADED_SEGMENT_BYTES: usize = 4 << 10;
 /// How many index files may be mapped, unless that is more than a quarter of `vm.max_map_count`.
 pub const INDEX_MAPS: usize = 16 * 1024;
 /// How many index files may stay open where they cannot be mapped.

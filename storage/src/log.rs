@@ -9,10 +9,10 @@ mod truncation;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
+use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset, Timestamp};
 
 pub use self::start_point::StartPoint;
 pub use self::truncation::Truncation;
@@ -27,8 +27,9 @@ use crate::open_files::OpenFiles;
 use crate::reader::LogReader;
 use crate::scheduler::Blocking;
 use crate::segment::{Segment, cheap_max_timestamp, file_name};
+use crate::segment_list::ListedSegment;
 pub use crate::shared_log::SegmentInfo;
-use crate::shared_log::{SharedLog, State};
+use crate::shared_log::{AllLogs, SharedLog, State};
 use crate::snapshots;
 pub use crate::snapshots::Snapshot;
 
@@ -50,6 +51,29 @@ pub enum HeaderTimestamps {
     Claimed,
 }
 
+/// An active segment that has records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ActiveSegment {
+    /// Its length.
+    pub bytes: u64,
+    /// The timestamp of the first batch that has one.
+    pub first_timestamp: Option<Timestamp>,
+    /// The highest timestamp; part of it may only be claimed by headers.
+    pub max_timestamp: Option<Timestamp>,
+}
+
+impl ActiveSegment {
+    /// The milliseconds from its first timestamp to another one; 0 if it has none.
+    pub fn ms_until(&self, timestamp: Timestamp) -> i64 {
+        self.first_timestamp.map_or(0, |first| timestamp.0.saturating_sub(first.0))
+    }
+
+    /// The milliseconds from its first timestamp to its highest.
+    pub fn span_ms(&self) -> i64 {
+        self.max_timestamp.map_or(0, |newest| self.ms_until(newest))
+    }
+}
+
 /// A log as its single owner sees it.
 pub struct Log {
     pub(crate) shared: Arc<SharedLog>,
@@ -68,11 +92,11 @@ impl Log {
         id: LogId,
         dir: &Path,
         name: &str,
-        unsynced: &Arc<AtomicU64>,
+        all_logs: &AllLogs,
         state: State,
     ) -> Self {
         let last = state.last;
-        let shared = SharedLog::new(files, id, dir, name, unsynced, state);
+        let shared = SharedLog::new(files, id, dir, name, all_logs, state);
         Self { shared: Arc::new(shared), changes: Vec::new(), last }
     }
 
@@ -117,7 +141,8 @@ impl Log {
         let rewritten = self.shared.compaction_progress().rewritten;
         let state = self.shared.state.read();
         // The active segment is never compacted.
-        let whole = state.segments.iter().find(|segment| segment.base_offset >= rewritten).or(state.segments.last())?;
+        let segments = state.segments.all();
+        let whole = segments.iter().find(|segment| segment.base_offset >= rewritten).or(segments.last())?;
         let index = whole.first_index;
         state.terms.at_index(index).map(|term| EntryId { index, term })
     }
@@ -165,9 +190,21 @@ impl Log {
         self.of_active(|segment| segment.content.read().has_records(segment.base_offset)).unwrap_or(false)
     }
 
-    /// Milliseconds from the first timestamp in the active segment to its highest one.
-    pub fn active_segment_span(&self) -> i64 {
-        self.of_active(|segment| segment.content.read().timestamp_span()).flatten().unwrap_or(0)
+    /// Returns what decides whether the active segment is rolled. `None` if it has no records.
+    pub fn active_segment(&self) -> Option<ActiveSegment> {
+        self.of_active(|segment| {
+            let content = segment.content.read();
+            content.has_records(segment.base_offset).then(|| ActiveSegment {
+                bytes: content.end,
+                first_timestamp: content.first_timestamp(),
+                max_timestamp: content.max_timestamp(),
+            })
+        })?
+    }
+
+    /// The first index of the segment that has this many later ones.
+    pub fn first_index_before_last(&self, later_segments: usize) -> Option<Index> {
+        self.shared.state.read().segments.all().iter().nth_back(later_segments).map(|segment| segment.first_index)
     }
 
     /// The segments, oldest first.
@@ -198,10 +235,8 @@ impl Log {
 
     /// Returns the membership changes from an index on, with their payloads. Reads internal frames only, no records.
     pub fn memberships(&self, from: Index) -> Result<Vec<(EntryId, Bytes)>, StorageError> {
-        let segments = self.shared.state.read().segments.clone();
-        let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
         let mut changes = Vec::new();
-        for segment in segments.iter().skip(first) {
+        for segment in self.reader().segments_between(from, Index(u64::MAX)).iter().map(ListedSegment::load) {
             for InternalFrame { position, length } in segment.internal_frames(usize::MAX)? {
                 let frame = segment.read(position, length as usize)?;
                 let parsed = parse(&frame).map_err(|error| StorageError::frame(&segment.path, position, &error))?;
@@ -242,11 +277,11 @@ impl Log {
     }
 
     fn active(&self) -> Option<Arc<Segment>> {
-        self.shared.state.read().segments.last().cloned()
+        self.shared.state.read().segments.active().cloned()
     }
 
     fn of_active<T>(&self, look: impl FnOnce(&Arc<Segment>) -> T) -> Option<T> {
-        self.shared.state.read().segments.last().map(look)
+        self.shared.state.read().segments.active().map(look)
     }
 
     /// Appends one internal entry, or batches.
@@ -375,7 +410,7 @@ impl Log {
         let segment =
             Arc::new(Segment::new(Arc::clone(&self.shared.files), path, base_offset, first_index, Some(file)));
         let mut state = self.shared.state.write();
-        if let Some(before) = state.segments.last() {
+        if let Some(before) = state.segments.active() {
             let mut content = before.content.write();
             content.is_sealed = true;
             content.forget_tail();
@@ -403,7 +438,7 @@ impl LogHandle {
 
     /// Takes a step ahead of [`Self::sync`], which reports all errors.
     pub(crate) fn write_back(&self, step: WriteBack) {
-        let newest = self.0.state.read().segments.last().cloned();
+        let newest = self.0.state.read().segments.active().cloned();
         if let Some(segment) = newest.filter(|segment| !segment.dirty().is_empty()) {
             segment.write_back(step, WHOLE_FILE);
         }
@@ -415,7 +450,8 @@ impl LogHandle {
             return 0;
         }
         let state = self.0.state.read();
-        let bytes = state.segments.iter().map(|segment| segment.dirty()).map(|dirty| dirty.end - dirty.start).sum();
+        let dirty = state.segments.unsettled().iter().map(|segment| segment.dirty());
+        let bytes = dirty.map(|dirty| dirty.end - dirty.start).sum();
         self.0.dirty_estimate.store(bytes, Ordering::Relaxed);
         bytes
     }
@@ -425,7 +461,7 @@ impl LogHandle {
         if self.is_poisoned() {
             return Vec::new();
         }
-        self.0.state.read().segments.iter().filter(|segment| !segment.dirty().is_empty()).cloned().collect()
+        self.0.state.read().segments.unsettled().iter().filter(|segment| !segment.dirty().is_empty()).cloned().collect()
     }
 
     /// Saves a snapshot durably and keeps the newest `kept` ones.
@@ -437,16 +473,33 @@ impl LogHandle {
     pub(crate) fn repair_indexes(&self) {
         // A log is not deleted while this is held.
         let _alone = self.0.syncing.lock();
-        let segments = self.0.state.read().segments.clone();
-        segments.iter().for_each(|segment| segment.repair_index());
+        // A segment with a rebuilt index stays loaded.
+        let loaded: Vec<_> =
+            self.0.state.read().segments.all().iter().filter_map(|segment| segment.if_loaded()).collect();
+        loaded.iter().for_each(|segment| segment.repair_index());
+    }
+
+    /// The bytes of index rows that its active segment holds in memory.
+    pub(crate) fn row_bytes(&self) -> usize {
+        self.0.state.read().segments.active().map_or(0, |active| active.row_bytes())
+    }
+
+    /// Moves the index rows of its active segment to their file, now or at the next sync.
+    pub(crate) fn spill_rows(&self) {
+        // A log is not deleted while this is held.
+        let _alone = self.0.syncing.lock();
+        let active = self.0.state.read().segments.active().cloned();
+        if let Some(active) = active {
+            active.spill_rows();
+        }
     }
 
     /// The first sealed and synced segment at or after an offset.
-    pub(crate) fn sealed_segment(&self, from: Offset) -> Option<Arc<Segment>> {
+    pub(crate) fn sealed_segment(&self, from: Offset) -> Option<Arc<ListedSegment>> {
         let state = self.0.state.read();
-        for segment in &state.segments {
-            let content = segment.content.read();
-            if segment.base_offset >= from && content.is_sealed && content.synced == content.end {
+        for segment in state.segments.starting_at(from) {
+            let overview = segment.overview();
+            if segment.base_offset >= from && overview.is_sealed && overview.is_synced {
                 return Some(Arc::clone(segment));
             }
         }

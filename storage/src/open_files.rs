@@ -26,6 +26,8 @@ use crate::parallel::map_in_parallel;
 const SLOTS_TO_CHECK: usize = 8;
 /// How many files with unsynced bytes to sync and close at once.
 const CLOSED_AT_ONCE: usize = 64;
+/// Closed files leave the queue each time that it has doubled, but not before it has this length.
+const LEAST_PRUNED_SLOTS: usize = 256;
 
 /// The open files and indexes of a store.
 pub(crate) struct OpenFiles {
@@ -51,6 +53,8 @@ struct FileCache<T: ?Sized> {
     limit: AtomicUsize,
     /// A clock queue: a slot that was used since its last turn stays for another round.
     queue: Mutex<VecDeque<Weak<Slot<T>>>>,
+    /// The length of the queue at which it is pruned next.
+    prune_at: AtomicUsize,
 }
 
 /// Holds a file if it is open.
@@ -122,6 +126,11 @@ impl OpenFiles {
         self.files.cache.queue.lock().len()
     }
 
+    /// Stops counting the files that their segments have closed.
+    pub(crate) fn forget_closed_files(&self) {
+        self.files.cache.prune(&mut self.files.cache.queue.lock());
+    }
+
     /// Whether more than three quarters of the limit are open.
     pub(crate) fn is_crowded(&self) -> bool {
         self.files.cache.excess(3, 4) > 0
@@ -158,7 +167,7 @@ impl SegmentFiles {
 
 impl<T: ?Sized> FileCache<T> {
     fn new(limit: usize) -> Self {
-        Self { limit: AtomicUsize::new(limit), queue: Mutex::default() }
+        Self { limit: AtomicUsize::new(limit), queue: Mutex::default(), prune_at: AtomicUsize::new(LEAST_PRUNED_SLOTS) }
     }
 
     fn limit(&self) -> usize {
@@ -187,6 +196,9 @@ impl<T: ?Sized> FileCache<T> {
     fn add(&self, slot: &Arc<Slot<T>>) {
         let mut queue = self.queue.lock();
         queue.push_back(Arc::downgrade(slot));
+        if queue.len() >= self.prune_at.load(Ordering::Relaxed) {
+            self.prune(&mut queue);
+        }
         for _ in 0..SLOTS_TO_CHECK {
             if queue.len() <= self.limit() {
                 return;
@@ -196,6 +208,12 @@ impl<T: ?Sized> FileCache<T> {
                 queue.push_back(next);
             }
         }
+    }
+
+    /// Removes the slots that were closed or dropped. They would count as open files, and so as memory of the kernel.
+    fn prune(&self, queue: &mut VecDeque<Weak<Slot<T>>>) {
+        queue.retain(|next| next.upgrade().is_some_and(|slot| slot.may_be_open()));
+        self.prune_at.store((2 * queue.len()).max(LEAST_PRUNED_SLOTS), Ordering::Relaxed);
     }
 
     /// How many are open above this share of the limit.
@@ -283,6 +301,16 @@ impl<T: ?Sized> Slot<T> {
         if !self.is_needed_open() {
             *self.open.lock() = None;
         }
+    }
+
+    /// Whether nothing is lost with the slot: it has neither unsynced bytes nor the error of a sync.
+    pub(crate) fn may_be_dropped(&self) -> bool {
+        !self.is_needed_open() && self.failure.get().is_none()
+    }
+
+    fn may_be_open(&self) -> bool {
+        // If it is locked, another thread may be opening it right now.
+        self.open.try_lock().is_none_or(|open| open.is_some())
     }
 
     fn is_being_written(&self) -> bool {

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use crate::compaction::TEMPORARY_SEGMENT;
 use crate::damage::Damage;
@@ -17,7 +16,7 @@ use crate::log_dir;
 use crate::open_files::OpenFiles;
 use crate::parallel::map_in_parallel;
 use crate::recovery::{self, RecoveredLog};
-use crate::shared_log::State;
+use crate::shared_log::{AllLogs, State};
 
 /// A log after recovery.
 pub struct OpenedLog {
@@ -36,7 +35,7 @@ pub struct OpenedLog {
 pub(crate) struct Opening<'a> {
     files: &'a Arc<OpenFiles>,
     logs_dir: &'a Path,
-    unsynced: &'a Arc<AtomicU64>,
+    all_logs: &'a AllLogs,
     /// What the journal holds of logs that are not recovered yet.
     replay: &'a mut Replay,
     pub(crate) logs: Vec<OpenedLog>,
@@ -93,7 +92,7 @@ impl<'a> Opening<'a> {
         files: &'a Arc<OpenFiles>,
         logs_dir: &'a Path,
         is_log: fn(&str) -> bool,
-        unsynced: &'a Arc<AtomicU64>,
+        all_logs: &'a AllLogs,
         replay: &'a mut Replay,
     ) -> Result<Self, StorageError> {
         let disk = files.disk().as_ref();
@@ -118,7 +117,7 @@ impl<'a> Opening<'a> {
         }
 
         let mut opening =
-            Self { files, logs_dir, unsynced, replay, logs: Vec::new(), unknown_dirs, states: BTreeMap::new() };
+            Self { files, logs_dir, all_logs, replay, logs: Vec::new(), unknown_dirs, states: BTreeMap::new() };
         let mut named = Vec::new();
         let mut unnamed = Vec::new();
         for entry in dirs {
@@ -178,7 +177,7 @@ impl<'a> Opening<'a> {
         let recovered = map_in_parallel(disk.parallel_syncs(), &kept, |(name, id)| {
             let replayed = replay.logs.get(id).unwrap_or(&nothing);
             let dir = self.logs_dir.join(name);
-            recovery::recover_unsynced(self.files, &dir, *id, name, replayed, replay.all_damaged, self.unsynced)
+            recovery::recover_unsynced(self.files, &dir, *id, name, replayed, replay.all_damaged, self.all_logs)
         });
         let recovered = make_all_durable(disk, recovered, witness.as_deref());
 
@@ -212,7 +211,7 @@ impl<'a> Opening<'a> {
         let dir = self.logs_dir.join(name);
         let durable = self.replay.logs.get(&id).map(ReplayedLog::durable_watermark).unwrap_or_default();
         let damage = Damage::unreadable(&dir, error, durable);
-        let log = Log::new(self.files, id, &dir, name, self.unsynced, State::default());
+        let log = Log::new(self.files, id, &dir, name, self.all_logs, State::empty(self.files, self.all_logs, &dir));
         log.poison(&damage);
         self.logs.push(OpenedLog { log, hard_state: HardState::default(), unsynced_since: None, damage: Some(damage) });
     }

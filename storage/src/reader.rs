@@ -21,6 +21,7 @@ use crate::index::aborted::AbortedTransaction;
 use crate::index::row::{InternalFrame, Row};
 use crate::limits::INFLATED_BYTES;
 use crate::segment::Segment;
+use crate::segment_list::{ListedSegment, starting_at};
 use crate::shared_log::{SegmentInfo, SharedLog};
 
 /// How many record bytes one lookup may read to find timestamps that are not known yet. After that it uses the
@@ -73,7 +74,7 @@ impl LogReader {
     /// The offset of the oldest record on disk, or the next offset if there are no records.
     pub fn first_offset(&self) -> Offset {
         let state = self.0.state.read();
-        state.segments.first().map_or(state.next_offset, |segment| segment.base_offset)
+        state.segments.all().first().map_or(state.next_offset, |segment| segment.base_offset)
     }
 
     /// Returns complete batches of one segment, from the one that contains `from`, all below `below` and within
@@ -100,7 +101,7 @@ impl LogReader {
         // Compaction removes the records of an aborted transaction and later its marker. So both are read from the same
         // segments, even if it replaces them in the meantime.
         let mut segments = self.segments_from(from);
-        let segment_of = |offset| segment_with(&segments, offset).cloned();
+        let segment_of = |offset| starting_at(&segments, offset).first().map(ListedSegment::load);
         let Some(mut slice) = read_with(&segment_of, from, below, max_bytes, at_least_one)? else { return Ok(None) };
         if planted!(AbortedListReadLater) {
             segments = self.segments_from(from);
@@ -140,11 +141,13 @@ impl LogReader {
     /// Returns the start of a batch from which on the log has at least so many bytes, as late as the index allows.
     pub fn offset_keeping(&self, mut bytes: u64) -> Result<Option<Offset>, StorageError> {
         for segment in self.segments_from(self.first_offset()).iter().rev() {
-            let content = segment.content.read();
-            if let Some(position) = content.end.checked_sub(bytes) {
+            let end = segment.overview().end;
+            if let Some(position) = end.checked_sub(bytes) {
+                let segment = segment.load();
+                let content = segment.content.read();
                 return Ok(segment.row_before(&content, |row| row.position <= position)?.map(|row| row.offset));
             }
-            bytes -= content.end;
+            bytes -= end;
         }
         Ok(None)
     }
@@ -158,6 +161,12 @@ impl LogReader {
     ) -> Result<Option<TimedRecord>, StorageError> {
         let mut left = TIMESTAMP_READ_BYTES;
         for segment in self.segments_from(from) {
+            let overview = segment.overview();
+            if overview.is_max_timestamp_certain(at_or_after.0) && overview.max_timestamp() < Some(at_or_after) {
+                continue;
+            }
+
+            let segment = segment.load();
             segment.compute_timestamps(at_or_after.0, &mut left)?;
             let (start, end) = {
                 let content = segment.content.read();
@@ -252,30 +261,36 @@ impl LogReader {
     /// Opens the files of the segments below an offset. If they are trimmed meanwhile, their space is freed when the result is
     /// dropped: that takes long, and need not happen under the owner's lock.
     pub fn hold_files(&self, below: Offset) -> Vec<Arc<dyn DiskFile>> {
-        let segments = self.0.state.read().segments.clone();
-        let trimmed = segments.windows(2).take_while(|pair| pair[1].base_offset <= below).take(HELD_FILES);
-        trimmed.filter_map(|pair| pair[0].file().ok()).collect()
+        let segments: Vec<_> = self.0.state.read().segments.all().iter().take(HELD_FILES + 1).cloned().collect();
+        let trimmed = segments.windows(2).take_while(|pair| pair[1].base_offset <= below);
+        trimmed.filter_map(|pair| pair[0].load().file().ok()).collect()
     }
 
     /// The total length of its segments.
     pub fn bytes(&self) -> u64 {
-        self.0.segments().iter().map(|segment| segment.bytes).sum()
+        self.0.state.read().segments.all().iter().map(|segment| segment.overview().end).sum()
     }
 
+    /// The number of its segments.
+    pub fn segment_count(&self) -> usize {
+        self.0.state.read().segments.all().len()
+    }
+
+    /// The segment that contains an offset, or the first one if the offset is below it.
     fn segment_of(&self, offset: Offset) -> Option<Arc<Segment>> {
-        segment_with(&self.0.state.read().segments, offset).cloned()
+        let listed = {
+            let segments = &self.0.state.read().segments;
+            if let Some(active) = segments.active().filter(|active| active.base_offset <= offset) {
+                return Some(Arc::clone(active));
+            }
+            Arc::clone(segments.starting_at(offset).first()?)
+        };
+        Some(listed.load())
     }
 
-    fn segments_from(&self, offset: Offset) -> Vec<Arc<Segment>> {
-        let state = self.0.state.read();
-        let place = state.segments.partition_point(|segment| segment.base_offset <= offset).max(1) - 1;
-        state.segments.get(place..).unwrap_or_default().to_vec()
+    fn segments_from(&self, offset: Offset) -> Vec<Arc<ListedSegment>> {
+        self.0.state.read().segments.starting_at(offset).to_vec()
     }
-}
-
-/// The segment that contains an offset, or the first one if the offset is below it.
-fn segment_with(segments: &[Arc<Segment>], offset: Offset) -> Option<&Arc<Segment>> {
-    segments.get(segments.partition_point(|segment| segment.base_offset <= offset).max(1) - 1)
 }
 
 /// Reads batches from the segments that `segment_of` returns.
@@ -370,13 +385,13 @@ fn batch_at(
 /// Visits the aborted transactions with records between two offsets. All transactions that begin below `end` must have
 /// ended. `segments` are those from `from` on, because a marker may be in a later segment than the records.
 pub(crate) fn visit_aborted(
-    segments: &[Arc<Segment>],
+    segments: &[Arc<ListedSegment>],
     from: Offset,
     end: Offset,
     visit: &mut dyn FnMut(AbortedTransaction),
 ) -> Result<(), StorageError> {
-    for segment in segments {
-        let goes_on = segment.visit_aborted(from, &mut |aborted| {
+    for segment in segments.iter().filter(|segment| segment.overview().has_aborted_transactions) {
+        let goes_on = segment.load().visit_aborted(from, &mut |aborted| {
             if aborted.first_offset < end {
                 visit(aborted);
             }
@@ -391,19 +406,21 @@ pub(crate) fn visit_aborted(
 
 /// Returns the highest timestamp of the records between two offsets.
 fn max_timestamp_in(
-    segment: &Segment,
+    segment: &Arc<ListedSegment>,
     from: Offset,
     below: Offset,
     left: &mut u64,
 ) -> Result<Option<i64>, StorageError> {
-    segment.compute_timestamps(i64::MAX, left)?;
-    {
-        let content = segment.content.read();
-        if segment.base_offset >= from && content.next_offset <= below {
-            return Ok(content.max_timestamp().map(|newest| newest.0));
-        }
+    let mut overview = segment.overview();
+    if !overview.is_max_timestamp_certain(i64::MAX) {
+        segment.load().compute_timestamps(i64::MAX, left)?;
+        overview = segment.overview();
+    }
+    if segment.base_offset >= from && overview.next_offset <= below {
+        return Ok(overview.max_timestamp().map(|newest| newest.0));
     }
 
+    let segment = &segment.load();
     let newest = max_timestamp_below(segment, below, left)?;
     // If records from `from` on raise the maximum, the maximum is one of them.
     if segment.base_offset >= from || newest > max_timestamp_below(segment, from, left)? {

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use highwater_protocol::ids::{EntryId, Index, Offset};
 
@@ -25,7 +25,7 @@ use crate::journal::{LogState, PendingChanges, ReplayedLog};
 use crate::log::Log;
 use crate::open_files::OpenFiles;
 use crate::segment::{Segment, base_offset_of, file_name, index_path};
-use crate::shared_log::State;
+use crate::shared_log::{AllLogs, State};
 use crate::snapshots;
 
 /// A log that was opened.
@@ -46,9 +46,9 @@ pub(crate) fn recover(
     name: &str,
     replayed: &ReplayedLog,
     all_damaged: bool,
-    unsynced: &Arc<AtomicU64>,
+    all_logs: &AllLogs,
 ) -> Result<RecoveredLog, StorageError> {
-    let recovered = recover_unsynced(open_files, dir, id, name, replayed, all_damaged, unsynced)?;
+    let recovered = recover_unsynced(open_files, dir, id, name, replayed, all_damaged, all_logs)?;
     recovered.make_durable()?;
     Ok(recovered)
 }
@@ -61,9 +61,9 @@ pub(crate) fn recover_unsynced(
     name: &str,
     replayed: &ReplayedLog,
     all_damaged: bool,
-    unsynced: &Arc<AtomicU64>,
+    all_logs: &AllLogs,
 ) -> Result<RecoveredLog, StorageError> {
-    let files = LogFiles { open_files, disk: open_files.disk(), dir };
+    let files = LogFiles { open_files, all_logs, disk: open_files.disk(), dir };
 
     // Replay comes first: above the checkpoint, the files may lack acknowledged entries, or hold those of another
     // history (safety rule 1).
@@ -98,7 +98,7 @@ pub(crate) fn recover_unsynced(
         log_state.is_damaged = true;
     }
 
-    let log = Log::new(open_files, id, dir, name, unsynced, state);
+    let log = Log::new(open_files, id, dir, name, all_logs, state);
     log.shared.checkpointed_index.store(log_state.checkpoint.last.index.0, Ordering::Release);
     if let Some(damage) = &damage {
         // No more writes: a repair begins from what is left.
@@ -119,12 +119,12 @@ impl RecoveredLog {
         self.rewrite_tail()?;
 
         // Sync even if nothing was kept: a truncation may be in the page cache only, and must not come undone.
-        let segments = self.log.shared.state.read().segments.clone();
+        let segments = self.log.shared.state.read().segments.starting_at(self.checkpoint.base_offset).to_vec();
         for segment in segments.iter().filter(|segment| segment.base_offset >= self.checkpoint.base_offset) {
             if planted!(TailNotSynced) {
                 break;
             }
-            segment.sync_file()?;
+            segment.load().sync_file()?;
         }
         self.log.shared.sync_names()?;
 
@@ -138,7 +138,8 @@ impl RecoveredLog {
         if self.damage.is_some() {
             return Ok(());
         }
-        for segment in &self.log.shared.state.read().segments {
+        // An index counts only for bytes below the checkpoint, so a settled segment has none above it.
+        for segment in self.log.shared.state.read().segments.unsettled() {
             let end = segment.content.read().end;
             // Bytes below the checkpoint are left alone: the journal has no copy to repair a torn write of them.
             let mut from = match segment.base_offset.cmp(&self.checkpoint.base_offset) {
@@ -157,12 +158,13 @@ impl RecoveredLog {
     /// Marks the log as synced, with all names.
     pub(crate) fn mark_durable(&self) {
         if self.damage.is_none() {
-            let segments = self.log.shared.state.read().segments.clone();
-            for segment in &segments {
+            let segments = &mut self.log.shared.state.write().segments;
+            for segment in segments.unsettled() {
                 let end = segment.content.read().end;
                 segment.mark_synced(end);
             }
-            segments.iter().for_each(|segment| segment.after_sync());
+            segments.unsettled().iter().for_each(|segment| segment.after_sync());
+            segments.settle();
         }
     }
 }
@@ -177,7 +179,7 @@ fn find_damage(
     corruption: Option<&Corruption>,
 ) -> Option<Damage> {
     let last_good = state.last;
-    let is_inside = state.segments.first().is_some_and(|first| first.first_index <= last_durable.index);
+    let is_inside = state.segments.all().first().is_some_and(|first| first.first_index <= last_durable.index);
     let reason = if last_durable.index > last_good.index {
         "durable entries are missing"
     } else if is_inside && state.terms.at_index(last_durable.index) != Some(last_durable.term) {
@@ -221,6 +223,7 @@ struct OpenSegment {
 
 struct LogFiles<'a> {
     open_files: &'a Arc<OpenFiles>,
+    all_logs: &'a AllLogs,
     disk: &'a Arc<dyn Disk>,
     dir: &'a Path,
 }
@@ -235,8 +238,9 @@ impl LogFiles<'_> {
     }
 
     fn segments(&self) -> Result<Vec<Offset>, StorageError> {
-        let entries = self.disk.list(self.dir).context("list", self.dir)?;
-        Ok(entries.iter().filter_map(|entry| base_offset_of(&entry.name)).collect())
+        let parse = |name: &str| base_offset_of(name).map(|base_offset| base_offset.0.cast_unsigned());
+        let numbers = self.disk.list_numbers(self.dir, parse).context("list", self.dir)?;
+        Ok(numbers.into_iter().map(|number| Offset(number.cast_signed())).collect())
     }
 
     /// Applies the changes that the journal holds after the checkpoint. Where the files hold other bytes, or end early,
@@ -373,7 +377,8 @@ impl LogFiles<'_> {
 
     /// Reads all segments up to the first invalid byte.
     fn read(&self, segments: &[Offset], replayed: &ReplayedLog) -> Result<(State, Option<Corruption>), StorageError> {
-        let mut state = State { truncations: replayed.state.truncations, ..State::default() };
+        let mut state = State::empty(self.open_files, self.all_logs, self.dir);
+        state.truncations = replayed.state.truncations;
         let mut reached: Option<Cursor> = None;
         let mut corruption = None;
         let snapshot = snapshots::newest(self.disk.as_ref(), self.dir)?.unwrap_or(Index(u64::MAX - 1));
@@ -416,16 +421,19 @@ impl LogFiles<'_> {
             }
 
             // A segment is sealed only now that its successor has a valid entry. Otherwise it is the active one.
-            if let Some(previous) = state.segments.last() {
+            if let Some(previous) = state.segments.active() {
                 previous.content.write().is_sealed = true;
-                if previous.base_offset < checkpoint.base_offset {
-                    previous.write_large_index();
+                // With its index it can be unloaded, so that the start never holds all segments at once.
+                if previous.base_offset < checkpoint.base_offset && previous.needs_sync() {
+                    previous.index_checkpointed();
+                    previous.close();
                 }
             }
 
             state.last = EntryId { index: Index(end.index.0 - 1), term: end.term };
             state.next_offset = end.offset;
             state.segments.push(Arc::new(segment));
+            state.segments.settle();
             reached = Some(Cursor { position: 0, ..end });
 
             if invalid.is_some() {
@@ -434,7 +442,7 @@ impl LogFiles<'_> {
             }
         }
 
-        match state.segments.last() {
+        match state.segments.active() {
             Some(active) => active.reopen()?,
             None => {
                 if let Some(first) = snapshots::load(self.disk, self.dir, Index(u64::MAX))? {
@@ -512,8 +520,11 @@ impl LogFiles<'_> {
         }
 
         let walked = segment.walk(start, length, checked_from, &mut |found, _| {
-            let mut content = segment.content.write();
-            content.add_frame(found.position, found.total, found.id, &found.frame);
+            segment.content.write().add_frame(found.position, found.total, found.id, &found.frame);
+            // Without index files, as after an upgrade, the rows of all logs may not fit into the memory.
+            if found.end() == known_good && self.all_logs.segments.rows.is_exceeded() {
+                segment.index_checkpointed();
+            }
             if found.position >= known_good {
                 segment.trust(found.position, found.end());
             }
@@ -540,7 +551,7 @@ impl LogFiles<'_> {
 
     /// Removes everything after the last valid entry.
     fn truncate_after(&self, state: &State) -> Result<(), StorageError> {
-        match state.segments.last() {
+        match state.segments.active() {
             Some(active) => {
                 active.forget_index_file()?;
                 self.truncate(active.position_at(active.content.read().end))
@@ -559,7 +570,8 @@ impl LogFiles<'_> {
             return Ok(());
         }
         for base_offset in segments.iter().copied() {
-            let is_part = state.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset).is_ok();
+            let is_part =
+                state.segments.all().binary_search_by_key(&base_offset, |segment| segment.base_offset).is_ok();
             if !is_part {
                 self.remove(base_offset)?;
             }

@@ -12,6 +12,7 @@ use crate::error::StorageError;
 use crate::journal::record::LogId;
 use crate::log::LogHandle;
 use crate::segment::Segment;
+use crate::segment_list::ListedSegment;
 
 /// The cost of looking at a log, in bytes. Without it, one call would look at thousands of empty logs.
 const EMPTY_LOG_COST: u64 = 4096;
@@ -29,7 +30,7 @@ struct ScrubCursor {
     segment: Offset,
     /// The position within a segment that is partly verified. If compaction has replaced that segment, its successor is
     /// verified from the beginning.
-    inside: Option<(Weak<Segment>, Cursor)>,
+    inside: Option<(Weak<ListedSegment>, Cursor)>,
 }
 
 /// The result of one call.
@@ -57,19 +58,19 @@ impl Scrub {
             if log.id() != place.log {
                 *place = ScrubCursor { log: log.id(), ..ScrubCursor::default() };
             }
-            let Some(segment) = log.sealed_segment(place.segment) else {
+            let Some(listed) = log.sealed_segment(place.segment) else {
                 *place = ScrubCursor { log: LogId(place.log.0 + 1), ..ScrubCursor::default() };
                 budget = budget.saturating_sub(EMPTY_LOG_COST);
                 continue;
             };
-            let reached =
-                place.inside.take().filter(|(inside, _)| std::ptr::eq(inside.as_ptr(), Arc::as_ptr(&segment)));
+            let reached = place.inside.take().filter(|(inside, _)| std::ptr::eq(inside.as_ptr(), Arc::as_ptr(&listed)));
+            let segment = listed.load();
             let from = reached.map_or(segment.start(), |(_, cursor)| cursor);
             let behind = ScrubCursor { log: place.log, segment: Offset(segment.base_offset.0 + 1), inside: None };
             match verify(&segment, from, budget - done.bytes) {
                 Ok(Some(reached)) => {
                     done.bytes += reached.position - from.position;
-                    let inside = Some((Arc::downgrade(&segment), reached));
+                    let inside = Some((Arc::downgrade(&listed), reached));
                     *place = ScrubCursor { log: place.log, segment: segment.base_offset, inside };
                 }
                 Ok(None) => {
@@ -79,7 +80,7 @@ impl Scrub {
                 }
                 // That says nothing about the segment. The next call tries again.
                 Err(error) if error.is_lack_of_resources() => {
-                    place.inside = Some((Arc::downgrade(&segment), from));
+                    place.inside = Some((Arc::downgrade(&listed), from));
                     break;
                 }
                 Err(error) => {

@@ -5,6 +5,7 @@
 //! frame instead: each frame has to continue where that one ends.
 
 mod dirty;
+mod outline;
 mod rows;
 mod tail;
 mod timestamps;
@@ -32,6 +33,7 @@ use crate::journal::record::{Checkpoint, Position, SegmentPosition};
 use crate::limits::{REWRITE_BYTES, WALK_BYTES};
 use crate::open_files::{OpenFiles, Slot};
 use crate::scheduler::Blocking;
+pub(crate) use crate::segment::outline::{Outline, Overview};
 use crate::segment::rows::SegmentIndex;
 use crate::segment::tail::Tail;
 use crate::segment::timestamps::SegmentTimestamps;
@@ -54,7 +56,7 @@ pub(crate) struct Segment {
     slot: Arc<Slot<dyn DiskFile>>,
     index: Arc<IndexSlot>,
     /// Checksum of the frame headers, once the segment is sealed. It identifies equal files on other nodes.
-    pub(crate) checksum: Arc<OnceLock<u32>>,
+    pub(crate) checksum: OnceLock<u32>,
     pub(crate) content: RwLock<SegmentContent>,
     /// Bytes that may be sent without reading them.
     pub(crate) trust: Arc<Mutex<Trust>>,
@@ -134,7 +136,7 @@ impl Segment {
             files.put_file(&slot, file);
         }
         let index = Arc::default();
-        let checksum = Arc::default();
+        let checksum = OnceLock::new();
         let trust = Arc::default();
         let written_back = AtomicU64::new(0);
         let waiting_since = OnceLock::new();
@@ -170,7 +172,7 @@ impl Segment {
             content.next_index = summary.next_index;
             content.terms = Terms::from_terms(file.read_terms().ok()?);
             content.timestamps = SegmentTimestamps::indexed(&file, segment.start(), content.next_cursor()).ok()?;
-            content.index = SegmentIndex::stored_in(&file);
+            content.index = SegmentIndex::stored(summary.bytes, file.internal_count(), summary.aborted);
         }
         Some(segment)
     }
@@ -178,23 +180,6 @@ impl Segment {
     /// An empty segment with the same name, to replace this one.
     pub(crate) fn empty_copy(&self, file: Arc<dyn DiskFile>) -> Self {
         Self::new(Arc::clone(&self.files), self.path.clone(), self.base_offset, self.first_index, Some(file))
-    }
-
-    /// The first `end` bytes of its file, under another name.
-    pub(crate) fn linked_copy(&self, path: PathBuf, end: u64) -> Self {
-        let mut linked = Self::new(Arc::clone(&self.files), path, self.base_offset, self.first_index, None);
-        let content = self.content.read();
-        if content.is_sealed && end == content.end {
-            linked.checksum = Arc::clone(&self.checksum);
-        }
-        // Reading either name brings the same bytes into memory.
-        linked.trust = Arc::clone(&self.trust);
-        {
-            let mut of_linked = linked.content.write();
-            of_linked.end = end;
-            of_linked.terms = content.terms.clone();
-        }
-        linked
     }
 
     /// The open files and cached indices of the store.
@@ -259,8 +244,14 @@ impl Segment {
         self.content.read().synced > position
     }
 
-    /// Called after a sync. A sealed segment gets its index and is closed. A long active one gets an index of what is
-    /// there so far.
+    /// Whether it has unsynced bytes, or is sealed and waits for the index that a sync writes.
+    pub(crate) fn needs_sync(&self) -> bool {
+        let content = self.content.read();
+        content.synced < content.end || content.needs_index()
+    }
+
+    /// Called after a sync. A sealed segment gets its index and is closed. An active one gets an index of what is there so
+    /// far, if it is long or its rows have to leave the memory.
     pub(crate) fn after_sync(&self) {
         let (is_sealed, is_due) = {
             let content = self.content.read();
@@ -531,11 +522,6 @@ impl SegmentContent {
 
     pub(crate) fn has_records(&self, base_offset: Offset) -> bool {
         self.next_offset > base_offset
-    }
-
-    /// Milliseconds from the first timestamp to the highest.
-    pub(crate) fn timestamp_span(&self) -> Option<i64> {
-        self.timestamps.span()
     }
 
     pub(crate) fn summary(&self) -> Summary {

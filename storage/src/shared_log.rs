@@ -14,7 +14,8 @@ pub(crate) use self::compaction_progress::{LastPass, Progress};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Checkpoint, LogId};
 use crate::open_files::OpenFiles;
-use crate::segment::Segment;
+use crate::segment::{Overview, Segment};
+use crate::segment_list::{ListedSegment, SegmentList, StoreSegments};
 use crate::terms::Terms;
 
 /// A segment as retention and operators see it.
@@ -33,6 +34,21 @@ pub struct SegmentInfo {
     pub max_timestamp: Option<Timestamp>,
     /// Whether a later segment exists.
     pub sealed: bool,
+}
+
+/// What all logs of a data directory add up.
+#[derive(Clone)]
+pub(crate) struct AllLogs {
+    /// Their unsynced bytes.
+    pub(crate) unsynced: Arc<AtomicU64>,
+    pub(crate) segments: Arc<StoreSegments>,
+}
+
+impl AllLogs {
+    /// For a log that is only checked, and belongs to no store.
+    pub(crate) fn apart() -> Self {
+        Self { unsynced: Arc::default(), segments: StoreSegments::new(1, usize::MAX / 2) }
+    }
 }
 
 /// What the owner, the readers and the flusher share.
@@ -70,9 +86,8 @@ pub(crate) struct SharedLog {
     pub(crate) rewrites: AtomicU64,
 }
 
-#[derive(Default)]
 pub(crate) struct State {
-    pub(crate) segments: Vec<Arc<Segment>>,
+    pub(crate) segments: SegmentList,
     pub(crate) last: EntryId,
     pub(crate) next_offset: Offset,
     pub(crate) terms: Terms,
@@ -86,7 +101,7 @@ impl SharedLog {
         id: LogId,
         dir: &Path,
         name: &str,
-        unsynced: &Arc<AtomicU64>,
+        all_logs: &AllLogs,
         state: State,
     ) -> Self {
         Self {
@@ -97,7 +112,7 @@ impl SharedLog {
             state: RwLock::new(state),
             syncing: Mutex::new(()),
             has_new_names: AtomicBool::new(false),
-            unsynced: Arc::clone(unsynced),
+            unsynced: Arc::clone(&all_logs.unsynced),
             counted: AtomicU64::new(0),
             dirty_estimate: AtomicU64::new(0),
             checkpointed_index: AtomicU64::new(0),
@@ -113,7 +128,7 @@ impl SharedLog {
     }
 
     pub(crate) fn segments(&self) -> Vec<SegmentInfo> {
-        self.state.read().segments.iter().map(|segment| info(segment)).collect()
+        self.state.read().segments.all().iter().map(|segment| info(segment, &segment.overview())).collect()
     }
 
     /// An error for a request that does not fit the log.
@@ -207,6 +222,9 @@ impl SharedLog {
             );
             drop(state);
             segments.iter().for_each(|(segment, _)| segment.after_sync());
+            if self.state.read().segments.unsettled().len() > 1 {
+                self.state.write().segments.settle();
+            }
             return Ok(checkpoint);
         }
     }
@@ -216,11 +234,8 @@ impl SharedLog {
     fn unsynced_segments(&self) -> (Vec<(Arc<Segment>, u64)>, Checkpoint) {
         let state = self.state.read();
         let mut unsynced = Vec::new();
-        for segment in &state.segments {
-            let content = segment.content.read();
-            if content.synced < content.end || content.needs_index() {
-                unsynced.push((Arc::clone(segment), content.end));
-            }
+        for segment in state.segments.unsettled().iter().filter(|segment| segment.needs_sync()) {
+            unsynced.push((Arc::clone(segment), segment.content.read().end));
         }
         (unsynced, state.checkpoint())
     }
@@ -230,22 +245,27 @@ impl SharedLog {
         // the disk.
         let Some(_alone) = self.rewriting.try_lock() else { return Ok(Vec::new()) };
         let journalled = self.checkpointed_index.load(Ordering::Acquire);
-        let removed: Vec<Arc<Segment>> = {
+        let removed = {
             let mut state = self.state.write();
-            let count =
-                state.segments.iter().take_while(|segment| may_trim(segment, log_start, keep_from, journalled)).count();
-            let removed: Vec<Arc<Segment>> = state.segments.drain(..count).collect();
-            if let Some(first) = state.segments.first().cloned() {
+            let count = state
+                .segments
+                .all()
+                .iter()
+                .take_while(|segment| may_trim(segment, log_start, keep_from, journalled))
+                .count();
+            let removed = state.segments.remove(0..count);
+            if let Some(first) = state.segments.all().first().cloned() {
                 state.terms.trim(first.first_index, first.base_offset);
             }
             removed
         };
 
         let mut infos = Vec::new();
-        for segment in removed {
-            infos.push(info(&segment));
+        for listed in removed {
+            infos.push(info(&listed, &listed.overview()));
+            let (segment, has_readers) = listed.into_loaded();
             // Only current readers still need the file; without any, it need not be opened.
-            if Arc::strong_count(&segment) > 1 {
+            if has_readers {
                 segment.detach_name()?;
             }
             segment.remove()?;
@@ -260,45 +280,52 @@ impl SharedLog {
 }
 
 impl State {
+    /// The state of a log without entries.
+    pub(crate) fn empty(files: &Arc<OpenFiles>, all_logs: &AllLogs, dir: &Path) -> Self {
+        Self {
+            segments: SegmentList::new(files, &all_logs.segments, dir),
+            last: EntryId::default(),
+            next_offset: Offset::default(),
+            terms: Terms::default(),
+            truncations: 0,
+        }
+    }
+
     /// The checkpoint that holds once all current entries are synced.
     pub(crate) fn checkpoint(&self) -> Checkpoint {
-        let end = self.segments.last().map(|active| active.position_at(active.content.read().end)).unwrap_or_default();
+        let end =
+            self.segments.active().map(|active| active.position_at(active.content.read().end)).unwrap_or_default();
         Checkpoint { end, last: self.last, next_offset: self.next_offset, truncations: self.truncations }
     }
 
     /// Whether all segments that begin before an index are synced.
     fn is_synced_before(&self, index: Index) -> bool {
-        let mut older = self.segments.iter().take_while(|segment| segment.first_index < index);
-        older.all(|segment| segment.unsynced() == 0)
+        let mut older = self.segments.all().iter().take_while(|segment| segment.first_index < index);
+        older.all(|segment| segment.overview().is_synced)
     }
 
     pub(crate) fn unsynced(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.unsynced()).sum()
+        self.segments.unsettled().iter().map(|segment| segment.unsynced()).sum()
     }
 }
 
 /// Whether a segment is entirely below the log start, below `keep_from`, and covered by the checkpoint at `journalled`.
-fn may_trim(segment: &Segment, log_start: Offset, keep_from: Index, journalled: u64) -> bool {
-    let content = segment.content.read();
-    let mut is_checkpointed = content.next_index.0 <= journalled + 1;
+fn may_trim(segment: &ListedSegment, log_start: Offset, keep_from: Index, journalled: u64) -> bool {
+    let Overview { is_sealed, is_synced, next_offset, next_index, .. } = segment.overview();
+    let mut is_checkpointed = next_index.0 <= journalled + 1;
     if planted!(TrimmedTooEarly) {
         is_checkpointed = true;
     }
-    content.is_sealed
-        && content.synced == content.end
-        && content.next_offset <= log_start
-        && content.next_index <= keep_from
-        && is_checkpointed
+    is_sealed && is_synced && next_offset <= log_start && next_index <= keep_from && is_checkpointed
 }
 
-pub(crate) fn info(segment: &Segment) -> SegmentInfo {
-    let content = segment.content.read();
+pub(crate) fn info(segment: &ListedSegment, overview: &Overview) -> SegmentInfo {
     SegmentInfo {
         base_offset: segment.base_offset,
-        next_offset: content.next_offset,
+        next_offset: overview.next_offset,
         first_index: segment.first_index,
-        bytes: content.end,
-        max_timestamp: content.max_timestamp(),
-        sealed: content.is_sealed,
+        bytes: overview.end,
+        max_timestamp: overview.max_timestamp(),
+        sealed: overview.is_sealed,
     }
 }

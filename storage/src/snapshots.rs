@@ -10,6 +10,9 @@ use crate::atomic_file;
 use crate::disk::{Disk, remove_if_there};
 use crate::error::{Context, StorageError};
 
+/// A bit that no index has.
+const UNFINISHED: u64 = 1 << 63;
+
 /// The state of a machine as of an entry, with the members of its Raft group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Snapshot {
@@ -65,11 +68,18 @@ impl Snapshot {
 /// thread may save the snapshots of a directory.
 pub(crate) fn save(disk: &dyn Disk, dir: &Path, snapshot: &Snapshot, kept: usize) -> Result<(), StorageError> {
     atomic_file::write_parts(disk, dir, &file_name(snapshot.id.index), &[&snapshot.encode_head(), &snapshot.machine])?;
-    let entries = disk.list(dir).context("list", dir)?;
-    let names = entries.iter().map(|entry| entry.name.as_str());
-    let old = names.clone().rev().filter(|name| index_of(name).is_some()).skip(kept);
-    let unfinished = names.filter(|name| name.strip_suffix(atomic_file::TEMPORARY).and_then(index_of).is_some());
-    old.chain(unfinished).try_for_each(|name| remove_if_there(disk, &dir.join(name)))
+
+    // One listing finds both kinds.
+    let numbers = disk.list_numbers(dir, number_of).context("list", dir)?;
+    let (finished, unfinished) = numbers.split_at(numbers.partition_point(|number| number & UNFINISHED == 0));
+    for index in finished.iter().rev().skip(kept) {
+        remove_if_there(disk, &dir.join(file_name(Index(*index))))?;
+    }
+    for number in unfinished {
+        let name = file_name(Index(number & !UNFINISHED)) + atomic_file::TEMPORARY;
+        remove_if_there(disk, &dir.join(name))?;
+    }
+    Ok(())
 }
 
 /// Returns the newest snapshot at or below an index.
@@ -97,10 +107,17 @@ pub(crate) fn newest(disk: &dyn Disk, dir: &Path) -> Result<Option<Index>, Stora
 }
 
 fn indices(disk: &dyn Disk, dir: &Path) -> Result<Vec<Index>, StorageError> {
-    let entries = disk.list(dir).context("list", dir)?;
-    Ok(entries.iter().filter_map(|entry| index_of(&entry.name)).collect())
+    Ok(disk.list_numbers(dir, index_of).context("list", dir)?.into_iter().map(Index).collect())
 }
 
-fn index_of(name: &str) -> Option<Index> {
-    name.strip_suffix(".snapshot")?.parse().ok().map(Index)
+/// Returns the index in the name of a snapshot, with [`UNFINISHED`] set if it is a temporary name.
+fn number_of(name: &str) -> Option<u64> {
+    match name.strip_suffix(atomic_file::TEMPORARY) {
+        Some(name) => index_of(name).map(|index| index | UNFINISHED),
+        None => index_of(name),
+    }
+}
+
+fn index_of(name: &str) -> Option<u64> {
+    name.strip_suffix(".snapshot")?.parse().ok()
 }

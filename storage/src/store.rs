@@ -15,6 +15,7 @@
 mod erasure;
 mod flush;
 mod maintenance;
+mod segment_memory;
 mod write_back;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,7 @@ use highwater_protocol::ids::EntryId;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
 pub use self::flush::{LogFlush, Route};
+pub use self::segment_memory::SegmentMemory;
 use crate::damage::Damage;
 use crate::disk::{Disk, DiskFile, Space};
 use crate::disk_queue::DiskQueue;
@@ -44,7 +46,8 @@ use crate::policy::{LeastSizes, WritePath};
 use crate::recovery;
 use crate::scheduler::{PlainThreads, Scheduler};
 use crate::scrub::Scrub;
-use crate::shared_log::State;
+use crate::segment_list::StoreSegments;
+use crate::shared_log::{AllLogs, State};
 use crate::sync_threads::SyncThreads;
 use crate::transfer::{IncomingTransfer, Manifest, OutgoingTransfer};
 
@@ -65,6 +68,10 @@ pub struct Options {
     pub open_files: usize,
     /// Memory for indexes that had to be rebuilt. Each mapped or open index file counts as a share of it.
     pub index_bytes: usize,
+    /// Memory for the index rows of all active segments. Beyond it, they go to their files.
+    pub row_bytes: usize,
+    /// How many sealed segments stay loaded after their use.
+    pub cached_segments: usize,
     /// The lower limits of the disk policy.
     pub least_sizes: LeastSizes,
     /// How many threads each kind of background work may have.
@@ -89,6 +96,8 @@ impl Default for Options {
             free_space_floor_bytes: 256 << 20,
             open_files: 512,
             index_bytes: 128 << 20,
+            row_bytes: 8 << 20,
+            cached_segments: 4096,
             least_sizes: LeastSizes::default(),
             parallelism: 1,
             scheduler: Arc::new(PlainThreads),
@@ -170,7 +179,7 @@ pub struct Store {
     is_shutting_down: AtomicBool,
     logs: RwLock<BTreeMap<LogId, LogHandle>>,
     next_log: AtomicU64,
-    unsynced: Arc<AtomicU64>,
+    all_logs: AllLogs,
     /// The count of added bytes at which the disk is full, by the last measurement.
     full_at: AtomicU64,
     total: AtomicU64,
@@ -212,8 +221,9 @@ impl Store {
 
         // The logs become durable before the journal restarts, because its old records may be the only durable copy of
         // their entries (safety rules 6 and 7).
-        let unsynced = Arc::new(AtomicU64::new(0));
-        let mut opening = Opening::recover_all(&files, &logs_dir, options.is_log, &unsynced, &mut replay)?;
+        let segments = StoreSegments::new(options.cached_segments, options.row_bytes);
+        let all_logs = AllLogs { unsynced: Arc::default(), segments };
+        let mut opening = Opening::recover_all(&files, &logs_dir, options.is_log, &all_logs, &mut replay)?;
         let carried = opening.initial_journal_state()?;
         let logs = opening.logs;
         let unknown_dirs = opening.unknown_dirs;
@@ -242,7 +252,7 @@ impl Store {
             is_shutting_down: AtomicBool::new(false),
             logs: RwLock::new(handles),
             next_log: AtomicU64::new(replay.highest_log + 1),
-            unsynced,
+            all_logs,
             full_at: AtomicU64::new(u64::MAX),
             total: AtomicU64::new(u64::MAX),
             journal_free: AtomicU64::new(u64::MAX),
@@ -291,21 +301,24 @@ impl Store {
     fn add_new(&self, id: LogId, name: &str, first: &Snapshot) -> Log {
         // The directory with this name is in use again.
         self.left_behind.lock().remove(name);
-        self.add(id, name, State { last: first.id, next_offset: first.next_offset, ..State::default() })
+        self.add(id, name, first)
     }
 
     /// Adds an offline log in place of one that should exist and does not. Nothing is written to disk.
     pub fn add_missing_log(&self, name: &str, reason: &str) -> OpenedLog {
         let id = self.next_id();
-        let log = self.add(id, name, State::default());
+        let log = self.add(id, name, &Snapshot::default());
         let error = StorageError::corrupt(&log.shared.dir, 0, reason);
         let damage = Damage::unreadable(&log.shared.dir, error, EntryId::default());
         log.poison(&damage);
         OpenedLog { log, hard_state: HardState::default(), unsynced_since: None, damage: Some(damage) }
     }
 
-    fn add(&self, id: LogId, name: &str, state: State) -> Log {
-        let log = Log::new(&self.files, id, &self.root.join("logs").join(name), name, &self.unsynced, state);
+    fn add(&self, id: LogId, name: &str, first: &Snapshot) -> Log {
+        let dir = self.root.join("logs").join(name);
+        let empty = State::empty(&self.files, &self.all_logs, &dir);
+        let state = State { last: first.id, next_offset: first.next_offset, ..empty };
+        let log = Log::new(&self.files, id, &dir, name, &self.all_logs, state);
         self.logs.write().insert(id, log.handle());
         log
     }
@@ -373,7 +386,7 @@ impl Store {
         drop(detached);
 
         let replayed = ReplayedLog { state, ..ReplayedLog::default() };
-        let recovered = recovery::recover(&self.files, &logs.join(name), id, name, &replayed, false, &self.unsynced)?;
+        let recovered = recovery::recover(&self.files, &logs.join(name), id, name, &replayed, false, &self.all_logs)?;
         self.logs.write().insert(id, recovered.log.handle());
         Ok(OpenedLog { log: recovered.log, hard_state, unsynced_since, damage: recovered.damage })
     }
@@ -513,7 +526,7 @@ impl Store {
 
     /// Bytes that are written to segments and not synced.
     pub fn unsynced_bytes(&self) -> u64 {
-        self.unsynced.load(Ordering::Acquire)
+        self.all_logs.unsynced.load(Ordering::Acquire)
     }
 
     /// Whether callers should stop accepting records: too much is unsynced, or too many journal files wait for

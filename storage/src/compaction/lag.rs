@@ -25,15 +25,20 @@ impl LogHandle {
         }
 
         let compacted_up_to = self.0.compaction_progress().clean;
-        let segments = self.0.state.read().segments.clone();
+        let segments = self.0.state.read().segments.starting_at(compacted_up_to).to_vec();
         for segment in segments {
-            if segment.content.read().next_offset <= compacted_up_to.max(segment.base_offset) {
+            let overview = segment.overview();
+            if overview.next_offset <= compacted_up_to.max(segment.base_offset) {
                 continue;
             }
-            if now.0.saturating_sub(waiting_since(&segment, now)?.0) <= max_lag_ms {
+            let since = match overview.waiting_since {
+                Some(since) => since,
+                None => find_waiting_since(&segment.load(), now)?,
+            };
+            if now.0.saturating_sub(since.0) <= max_lag_ms {
                 continue;
             }
-            if segment.content.read().is_sealed {
+            if overview.is_sealed {
                 overdue.is_sealed_overdue = true;
             } else {
                 overdue.is_active_overdue = true;
@@ -43,13 +48,9 @@ impl LogHandle {
     }
 }
 
-/// Returns the timestamp of a segment's first batch. If that is missing or in the future, the time of the file's last
-/// write before the first call counts, which a restart does not change.
-fn waiting_since(segment: &Segment, now: Timestamp) -> Result<Timestamp, StorageError> {
-    if let Some(since) = segment.waiting_since.get() {
-        return Ok(*since);
-    }
-
+/// Reads and notes the timestamp of a segment's first batch. If that is missing or in the future, the time of the file's
+/// last write before the first call counts, which a restart does not change.
+fn find_waiting_since(segment: &Segment, now: Timestamp) -> Result<Timestamp, StorageError> {
     let modified = segment.file()?.modified().ok().flatten();
     let mut since = modified.map_or(now, |modified| modified.min(now));
     let end = segment.content.read().end;

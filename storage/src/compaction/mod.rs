@@ -41,6 +41,7 @@ use crate::index::aborted::AbortedTransaction;
 use crate::log::LogHandle;
 use crate::reader::visit_aborted;
 use crate::segment::Segment;
+use crate::segment_list::ListedSegment;
 pub use crate::shared_log::UnreadBatch;
 use crate::shared_log::{LastPass, Progress, SharedLog};
 
@@ -140,11 +141,11 @@ impl LogHandle {
             last_pass.is_none_or(|last| last.may_drop_tombstones(options.now, options.kept_offset));
         dirtiness.may_drop_tombstones = is_horizon_reached && !segments.is_empty() && end >= compacted_up_to;
         for segment in segments {
-            let content = segment.content.read();
-            if content.next_offset <= compacted_up_to {
-                dirtiness.clean_bytes += content.end;
+            let overview = segment.overview();
+            if overview.next_offset <= compacted_up_to {
+                dirtiness.clean_bytes += overview.end;
             } else {
-                dirtiness.dirty_bytes += content.end;
+                dirtiness.dirty_bytes += overview.end;
             }
         }
         dirtiness
@@ -168,7 +169,7 @@ impl LogHandle {
         let compacted_up_to = shared.compaction_progress().clean;
         let segments = eligible(shared, compacted_up_to, options);
         debug_assert!(
-            segments.iter().all(|segment| segment.content.read().next_offset <= options.last_stable_offset),
+            segments.iter().all(|segment| segment.overview().next_offset <= options.last_stable_offset),
             "compaction passes the last stable offset (transaction rule 15)"
         );
 
@@ -208,7 +209,7 @@ impl LogHandle {
 /// file stays open until then.
 fn rewrite(
     shared: &SharedLog,
-    segments: Vec<Arc<Segment>>,
+    segments: Vec<Arc<ListedSegment>>,
     rules: &mut Rules<'_>,
     temporary: &Path,
     throttle: Throttle<'_>,
@@ -217,7 +218,8 @@ fn rewrite(
     let until = rules.until;
     // Such a pass changes few segments, so it does not copy each one on trial.
     let is_only_for_tombstones = until <= shared.compaction_progress().clean;
-    let mut left = segments.into_iter().take_while(|segment| segment.base_offset < until).peekable();
+    let below = segments.into_iter().take_while(|segment| segment.base_offset < until);
+    let mut left = below.map(|segment| segment.load()).peekable();
     while let Some(first) = left.next() {
         let aborted = AbortedRecords::of(shared, &first)?;
         let may_not_fit = first.content.read().end > rules.options.free_bytes;
@@ -261,12 +263,12 @@ fn rewrite(
 }
 
 /// Returns the offset after these segments.
-fn end_of(segments: &[Arc<Segment>]) -> Offset {
-    segments.last().map_or(Offset(0), |last| last.content.read().next_offset)
+fn end_of(segments: &[Arc<ListedSegment>]) -> Offset {
+    segments.last().map_or(Offset(0), |last| last.overview().next_offset)
 }
 
 /// The segments that may be rewritten, oldest first.
-fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOptions) -> Vec<Arc<Segment>> {
+fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOptions) -> Vec<Arc<ListedSegment>> {
     // At startup, the segment that contains the newest checkpoint must be at least as long as the checkpoint says. So
     // the checkpoint has to be in a later segment.
     let mut journalled = shared.checkpointed_index.load(Ordering::Acquire);
@@ -276,16 +278,16 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
 
     let state = shared.state.read();
     let mut segments = Vec::new();
-    for segment in &state.segments {
-        let content = segment.content.read();
-        let is_final = content.is_sealed
-            && content.synced == content.end
-            && content.next_index <= options.raft_first_index
-            && content.next_offset <= options.last_stable_offset
-            && content.next_index.0 <= journalled;
-        let age_ms = content.max_timestamp().map(|newest| options.now.0.saturating_sub(newest.0));
+    for segment in state.segments.all() {
+        let overview = segment.overview();
+        let is_final = overview.is_sealed
+            && overview.is_synced
+            && overview.next_index <= options.raft_first_index
+            && overview.next_offset <= options.last_stable_offset
+            && overview.next_index.0 <= journalled;
+        let age_ms = overview.max_timestamp().map(|newest| options.now.0.saturating_sub(newest.0));
         let is_young = options.min_lag_ms > 0
-            && content.next_offset > compacted_up_to
+            && overview.next_offset > compacted_up_to
             && age_ms.is_some_and(|age_ms| age_ms < options.min_lag_ms);
         if !is_final || is_young {
             break;
@@ -298,7 +300,7 @@ fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOpt
 /// Reads the keys of the tombstones that earlier passes have kept, and that may leave now. They get half of the map.
 fn read_expired_tombstones(
     shared: &SharedLog,
-    segments: &[Arc<Segment>],
+    segments: &[Arc<ListedSegment>],
     compacted_up_to: Offset,
     newest: &mut KeyMap,
     options: &CompactionOptions,
@@ -329,13 +331,13 @@ fn read_expired_tombstones(
 /// may be inside a batch.
 fn read_keys(
     shared: &SharedLog,
-    segments: &[Arc<Segment>],
+    segments: &[Arc<ListedSegment>],
     compacted_up_to: Offset,
     newest: &mut KeyMap,
     options: &CompactionOptions,
     throttle: Throttle<'_>,
 ) -> Result<Offset, StorageError> {
-    let clean_count = segments.partition_point(|segment| segment.content.read().next_offset <= compacted_up_to);
+    let clean_count = segments.partition_point(|segment| segment.overview().next_offset <= compacted_up_to);
     let is_new = |header: &BatchHeader| header.next_offset() > compacted_up_to;
 
     let mut until = end_of(segments).max(compacted_up_to);
@@ -357,15 +359,15 @@ fn read_keys(
 /// whose records cannot be read.
 fn visit_records(
     shared: &SharedLog,
-    segments: &[Arc<Segment>],
+    segments: &[Arc<ListedSegment>],
     options: &CompactionOptions,
     throttle: Throttle<'_>,
     is_wanted: impl Fn(&BatchHeader) -> bool,
     mut visit: impl FnMut(KeyedRecord<KeyHash>) -> bool,
 ) -> Result<(), StorageError> {
     let mut goes_on = true;
-    for segment in segments {
-        let aborted = AbortedRecords::of(shared, segment)?;
+    for segment in segments.iter().map(ListedSegment::load) {
+        let aborted = AbortedRecords::of(shared, &segment)?;
         let end = segment.content.read().end;
         segment.walk(segment.start(), end, u64::MAX, &mut |found, shown| {
             let Frame::Batch(header, _) = found.frame else { return Ok(true) };
@@ -404,8 +406,8 @@ impl AbortedRecords {
         // The marker may be in a later segment. Only a compaction removes markers, and there is just one at a time.
         let later = {
             let state = shared.state.read();
-            let first = state.segments.partition_point(|other| other.base_offset < segment.base_offset);
-            state.segments.get(first..).unwrap_or_default().to_vec()
+            let all = state.segments.all();
+            all[all.partition_point(|other| other.base_offset < segment.base_offset)..].to_vec()
         };
         let end = segment.content.read().next_offset;
         let mut by_producer: BTreeMap<i64, Vec<AbortedTransaction>> = BTreeMap::new();

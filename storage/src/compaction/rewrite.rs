@@ -242,7 +242,7 @@ impl SegmentRewrite {
 
         let _alone = shared.rewriting.lock();
         // Trimming starts with the first.
-        if !shared.state.read().segments.iter().any(|segment| Arc::ptr_eq(segment, first)) {
+        if shared.state.read().segments.place_of(first).is_none() {
             return Ok(None);
         }
         if let Err(error) = self.rename_over(shared, first) {
@@ -253,8 +253,8 @@ impl SegmentRewrite {
         let new = Arc::new(self.segment);
         {
             let mut state = shared.state.write();
-            if let Some(place) = state.segments.iter().position(|segment| Arc::ptr_eq(segment, first)) {
-                state.segments.splice(place..place + self.old_segments.len(), [Arc::clone(&new)]);
+            if let Some(place) = state.segments.place_of(first) {
+                state.segments.replace(place..place + self.old_segments.len(), Arc::clone(&new));
             }
         }
         shared.rewrites.fetch_add(1, Ordering::Release);

@@ -13,13 +13,13 @@ use crate::disk::remove_if_there;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::log::LogHandle;
-use crate::segment::Segment;
+use crate::segment_list::{ListedSegment, starting_at};
 
 impl LogHandle {
     /// Whether the segment with the log start has records below it. Reads one batch.
     pub fn has_trimmed_records(&self, log_start: Offset) -> Result<bool, StorageError> {
-        let segments = self.0.state.read().segments.clone();
-        let Some(segment) = cut_segment(segments, log_start) else { return Ok(false) };
+        let cut = cut_segment(self.0.state.read().segments.all(), log_start);
+        let Some(segment) = cut.as_ref().map(ListedSegment::load) else { return Ok(false) };
 
         let mut has_any = false;
         let end = segment.content.read().end;
@@ -41,7 +41,7 @@ impl LogHandle {
     ) -> Result<CompactionResult, StorageError> {
         let shared = &self.0;
         let options = &CompactionOptions { min_lag_ms: 0, ..*options };
-        let Some(segment) = cut_segment(eligible(shared, Offset(0), options), log_start) else {
+        let Some(segment) = cut_segment(&eligible(shared, Offset(0), options), log_start) else {
             return Ok(CompactionResult::default());
         };
 
@@ -54,8 +54,8 @@ impl LogHandle {
     }
 }
 
-fn cut_segment(segments: Vec<Arc<Segment>>, log_start: Offset) -> Option<Arc<Segment>> {
-    segments
-        .into_iter()
-        .find(|segment| segment.base_offset < log_start && log_start < segment.content.read().next_offset)
+fn cut_segment(segments: &[Arc<ListedSegment>], log_start: Offset) -> Option<Arc<ListedSegment>> {
+    let segment = starting_at(segments, log_start).first()?;
+    let is_cut = segment.base_offset < log_start && log_start < segment.overview().next_offset;
+    is_cut.then(|| Arc::clone(segment))
 }

@@ -62,8 +62,9 @@ pub(super) fn is_behind_unread(shared: &SharedLog, header: &BatchHeader) -> bool
 
 /// Returns why the batch at an offset cannot be read, if it still exists.
 fn read_again(shared: &SharedLog, offset: Offset, inflated_bytes: usize) -> Result<Option<RecordsError>, StorageError> {
-    let segments = shared.state.read().segments.clone();
-    let Some(segment) = segments.iter().rfind(|segment| segment.base_offset <= offset) else { return Ok(None) };
+    let listed = shared.state.read().segments.starting_at(offset).first().cloned();
+    let Some(listed) = listed.filter(|listed| listed.base_offset <= offset) else { return Ok(None) };
+    let segment = listed.load();
 
     let mut error = None;
     let end = segment.content.read().end;

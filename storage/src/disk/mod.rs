@@ -65,6 +65,13 @@ pub trait Disk: Send + Sync {
     fn remove_dir(&self, path: &Path) -> io::Result<()>;
     /// Returns the entries of a directory, sorted by name.
     fn list(&self, path: &Path) -> io::Result<Vec<DirEntry>>;
+    /// Returns the numbers that `parse` finds in the names of a directory, ascending. A log may have a million files, so
+    /// a real disk does not collect their names.
+    fn list_numbers(&self, path: &Path, parse: fn(&str) -> Option<u64>) -> io::Result<Vec<u64>> {
+        let mut numbers: Vec<u64> = self.list(path)?.iter().filter_map(|entry| parse(&entry.name)).collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
     /// Makes the names in a directory durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// How many files to sync in parallel.

@@ -115,6 +115,15 @@ impl Disk for OsDisk {
         Ok(entries)
     }
 
+    fn list_numbers(&self, path: &Path, parse: fn(&str) -> Option<u64>) -> io::Result<Vec<u64>> {
+        let mut numbers = Vec::new();
+        for entry in fs::read_dir(path)? {
+            numbers.extend(entry?.file_name().to_str().and_then(parse));
+        }
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         File::open(path)?.sync_all()
     }

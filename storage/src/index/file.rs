@@ -175,6 +175,17 @@ impl IndexFile {
         Ok(self.search(&self.rows, is_before)?.map(|(_, row)| row))
     }
 
+    /// Returns the first timestamp that the rows show, which is the highest one in about the first 4 KiB of records.
+    pub(crate) fn first_timestamp(&self) -> Result<Option<i64>, StorageError> {
+        let before = self.search(&self.rows, |row| row.max_timestamp_before < 0)?;
+        let mut first = None;
+        self.visit(&self.rows, before.map_or(0, |(place, _)| place + 1), &mut |row| {
+            first = Some(row.max_timestamp_before);
+            false
+        })?;
+        Ok(first)
+    }
+
     /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it never did.
     pub(crate) fn visit_internal(
         &self,

@@ -2,6 +2,7 @@
 //! and the aborted transactions. They are in a mapped file, except for the newest ones of the active segment.
 
 pub mod aborted;
+pub(crate) mod budget;
 pub(crate) mod cache;
 pub mod file;
 mod pages;

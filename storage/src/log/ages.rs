@@ -7,7 +7,7 @@ use highwater_protocol::ids::Timestamp;
 
 use super::LogHandle;
 use crate::error::StorageError;
-use crate::segment::Segment;
+use crate::segment_list::ListedSegment;
 use crate::shared_log::{SegmentInfo, info};
 
 impl LogHandle {
@@ -17,21 +17,25 @@ impl LogHandle {
     /// Records are read only up to the first segment that is `until` or newer, or whose age is unknown. Later segments are not
     /// read, so their `max_timestamp` may be `None`.
     pub fn ages(&self, until: Timestamp) -> Result<Vec<SegmentInfo>, StorageError> {
-        let segments = self.0.state.read().segments.clone();
+        let segments = self.0.state.read().segments.all().to_vec();
         let earliest_file_time = Timestamp(self.0.files.earliest_file_time.load(Ordering::Relaxed));
         let mut has_reached_until = false;
         let mut infos = Vec::with_capacity(segments.len());
         for segment in &segments {
-            if !has_reached_until {
+            let mut overview = segment.overview();
+            if !has_reached_until && !overview.is_max_timestamp_certain(until.0) {
                 let mut unlimited_bytes = u64::MAX;
-                segment.try_to_compute_timestamps(until.0, &mut unlimited_bytes)?;
+                segment.load().try_to_compute_timestamps(until.0, &mut unlimited_bytes)?;
+                overview = segment.overview();
             }
 
-            let mut info = info(segment);
-            let is_certain = segment.content.read().is_max_timestamp_certain(until.0);
+            let mut info = info(segment, &overview);
+            let is_certain = overview.is_max_timestamp_certain(until.0);
             info.max_timestamp = match info.max_timestamp.filter(|newest| newest.0 >= 0) {
                 _ if !is_certain => None,
-                None => segment.file()?.modified().ok().flatten().map(|modified| modified.max(earliest_file_time)),
+                None => {
+                    segment.load().file()?.modified().ok().flatten().map(|modified| modified.max(earliest_file_time))
+                }
                 newest => newest,
             };
 
@@ -43,16 +47,22 @@ impl LogHandle {
 
     /// Reads timestamps of recent records that the append left out, up to about `left` bytes.
     pub(crate) fn compute_recent_timestamps(&self, left: &mut u64) -> Result<(), StorageError> {
-        self.segments_lacking_timestamps().iter().try_for_each(|segment| segment.compute_timestamps(i64::MAX, left))
+        for segment in self.segments_lacking_timestamps() {
+            if *left == 0 {
+                break;
+            }
+            segment.load().compute_timestamps(i64::MAX, left)?;
+        }
+        Ok(())
     }
 
-    pub(crate) fn segments_lacking_timestamps(&self) -> Vec<Arc<Segment>> {
+    pub(crate) fn segments_lacking_timestamps(&self) -> Vec<Arc<ListedSegment>> {
         let mut due = Vec::new();
-        for segment in &self.0.state.read().segments {
-            let content = segment.content.read();
+        for segment in self.0.state.read().segments.all() {
+            let overview = segment.overview();
             // Segments sealed by an older version may add up to terabytes. The scrub reads their timestamps.
-            let is_of_older_version = content.is_sealed && content.has_only_claimed_timestamps();
-            if !content.is_max_timestamp_certain(i64::MAX) && !is_of_older_version {
+            let is_of_older_version = overview.is_sealed && overview.has_only_claimed_timestamps();
+            if !overview.is_max_timestamp_certain(i64::MAX) && !is_of_older_version {
                 due.push(Arc::clone(segment));
             }
         }

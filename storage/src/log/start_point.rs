@@ -37,7 +37,7 @@ impl LogHandle {
         content.put_i32(point.id.term.0);
         content.put_slice(&point.machine);
 
-        let active = self.0.state.read().segments.last().cloned();
+        let active = self.0.state.read().segments.active().cloned();
         if let Some(active) = active {
             active.content.write().request_index();
         }

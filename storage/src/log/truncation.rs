@@ -48,9 +48,9 @@ impl Log {
             first.ok_or_else(|| self.shared.misuse(format!("there is no entry {from:?} to remove")))?;
 
         let state = self.shared.state.read();
-        let before = state.segments.iter().rfind(|segment| segment.first_index < index);
+        let before = state.segments.all().iter().rfind(|segment| segment.first_index < index);
         let end = match before {
-            Some(before) if position.position == Position(0) => before.position_at(before.content.read().end),
+            Some(before) if position.position == Position(0) => before.load().position_at(before.overview().end),
             _ => position,
         };
         let last = Index(index.0.saturating_sub(1));
@@ -120,20 +120,22 @@ impl State {
         if planted!(CutBeforeItsRecord) {
             return false;
         }
-        self.segments.iter().any(|segment| match segment.first_index.cmp(&position.segment) {
+        self.segments.all().iter().any(|segment| match segment.first_index.cmp(&position.segment) {
             std::cmp::Ordering::Less => false,
-            std::cmp::Ordering::Equal => segment.is_synced_beyond(position.position.0),
-            std::cmp::Ordering::Greater => segment.is_synced_beyond(0),
+            std::cmp::Ordering::Equal => segment.load().is_synced_beyond(position.position.0),
+            std::cmp::Ordering::Greater => segment.load().is_synced_beyond(0),
         })
     }
 
     /// Deletes whole segments, newest first, then truncates the last remaining one.
     fn truncate_after(&mut self, plan: &Truncation) -> Result<(), StorageError> {
         let end = &plan.end;
-        while let Some(gone) = self.segments.pop_if(|segment| lies_behind(segment, &end.end)) {
+        while self.segments.active().is_some_and(|active| lies_behind(active, &end.end))
+            && let Some(gone) = self.segments.pop()
+        {
             gone.remove()?;
         }
-        if let Some(active) = self.segments.last() {
+        if let Some(active) = self.segments.active() {
             active.truncate(end)?;
         }
 

@@ -59,6 +59,10 @@ impl Disk for FdLimitDisk {
         self.retry_without_idle_files(|| self.disk.list(path))
     }
 
+    fn list_numbers(&self, path: &Path, parse: fn(&str) -> Option<u64>) -> io::Result<Vec<u64>> {
+        self.retry_without_idle_files(|| self.disk.list_numbers(path, parse))
+    }
+
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         self.retry_without_idle_files(|| self.disk.sync_dir(path))
     }

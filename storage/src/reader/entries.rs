@@ -8,6 +8,7 @@ use super::LogReader;
 use crate::entry::{Frame, LogEntry, parse};
 use crate::error::StorageError;
 use crate::segment::{ROW_EVERY, Segment};
+use crate::segment_list::ListedSegment;
 
 /// Receives the segment, entry id, position, length and header of a frame. Returns whether to continue.
 type Visit<'a> = &'a mut dyn FnMut(&Arc<Segment>, EntryId, u64, usize, &Frame<'_>) -> Result<bool, StorageError>;
@@ -41,7 +42,7 @@ impl LogReader {
     /// Whether [`Self::entries`] would probably not wait for the device: the entries are in the part of the active
     /// segment whose index is in memory, and the page cache has them.
     pub fn has_entries_in_memory(&self, low: Index, max_bytes: u64) -> bool {
-        let active = self.0.state.read().segments.last().cloned();
+        let active = self.0.state.read().segments.active().cloned();
         let Some(segment) = active.filter(|segment| segment.first_index <= low) else { return false };
         let (start, end) = {
             let content = segment.content.read();
@@ -52,14 +53,17 @@ impl LogReader {
         segment.file().is_ok_and(|file| segment.is_resident(file.as_ref(), start, length))
     }
 
+    /// The segments that have the entries from one index to another.
+    pub(crate) fn segments_between(&self, from: Index, to: Index) -> Vec<Arc<ListedSegment>> {
+        let state = self.0.state.read();
+        let segments = state.segments.all();
+        let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
+        segments[first..].iter().take_while(|segment| segment.first_index <= to).cloned().collect()
+    }
+
     /// Visits the frames from one index to another.
     pub(crate) fn walk(&self, from: Index, to: Index, visit: Visit<'_>) -> Result<(), StorageError> {
-        let segments = self.0.state.read().segments.clone();
-        let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
-        for segment in segments.iter().skip(first) {
-            if segment.first_index > to {
-                break;
-            }
+        for segment in self.segments_between(from, to).iter().map(ListedSegment::load) {
             let (start, end) = {
                 let content = segment.content.read();
                 let row = segment.row_before(&content, |row| row.index <= from)?;
@@ -69,7 +73,7 @@ impl LogReader {
             segment.walk(start, end, u64::MAX, &mut |found, _| {
                 if found.id.index >= from {
                     goes_on =
-                        found.id.index <= to && visit(segment, found.id, found.position, found.total, &found.frame)?;
+                        found.id.index <= to && visit(&segment, found.id, found.position, found.total, &found.frame)?;
                 }
                 Ok(goes_on)
             })?;

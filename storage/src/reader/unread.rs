@@ -81,6 +81,7 @@ impl LogReader {
             if !continues {
                 break;
             }
+            let segment = segment.load();
             let (start, end) = {
                 let content = segment.content.read();
                 let row = segment.row_before(&content, |row| row.offset <= from)?;

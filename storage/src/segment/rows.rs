@@ -1,10 +1,13 @@
 //! The index of a segment: its older part in the index file, and its recent part in memory.
 //!
 //! The file is written for all synced bytes when the segment is sealed, and in between whenever the recent part has
-//! reached its limit. If a page of the file turns out to be damaged, that part is rebuilt from the segment.
+//! reached its limit, or those of all active segments have exceeded their [`RowBudget`]. If a page of the file turns out to
+//! be damaged, that part is rebuilt from the segment.
 //!
 //! Invariant: recent internal frames and aborted transactions follow the stored ones. Recent rows may repeat the last
 //! stored ones, and count instead of them. A segment that is being written has its last row in memory.
+
+use std::sync::Arc;
 
 use highwater_protocol::ids::Offset;
 
@@ -12,9 +15,10 @@ use super::{Segment, SegmentContent, index_path, remove_if_there};
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
+use crate::index::budget::{RowAccount, RowBudget};
 use crate::index::file::{self, IndexFile, Summary};
 use crate::index::row::{InternalFrame, Row, SegmentRows};
-use crate::limits::{RECENT_INDEX_ITEMS, SYNC_BYTES};
+use crate::limits::{RECENT_INDEX_ITEMS, SYNC_BYTES, UNCOUNTED_ROW_BYTES};
 use crate::scheduler::Blocking;
 
 /// The active segment gets a new index after this many bytes, so that a start reads no more than that.
@@ -33,6 +37,8 @@ pub(super) struct SegmentIndex {
     due: Option<Summary>,
     /// Whether writing the file was tried for the whole sealed segment.
     is_final: bool,
+    /// Counts `recent` while the segment is active or waits for a sync.
+    account: Option<RowAccount>,
 }
 
 /// The part that is read from the index file.
@@ -45,20 +51,26 @@ struct Stored {
 }
 
 impl SegmentIndex {
-    /// An index that is wholly in its file.
-    pub(super) fn stored_in(file: &IndexFile) -> Self {
-        let Summary { bytes, aborted, .. } = file.summary;
-        Self { stored: Stored { bytes, internal: file.internal_count(), aborted }, tried_at: bytes, ..Self::default() }
+    /// An index that is wholly in its file, with the numbers of its internal frames and aborted transactions.
+    pub(super) fn stored(bytes: u64, internal: usize, aborted: usize) -> Self {
+        Self { stored: Stored { bytes, internal, aborted }, tried_at: bytes, ..Self::default() }
+    }
+
+    /// Returns the number of internal frames, if the file alone has the index of a segment with this length.
+    pub(super) fn stored_internal_frames(&self, end: u64) -> Option<usize> {
+        (self.stored.bytes == end && self.recent.rows.is_empty()).then_some(self.stored.internal)
     }
 
     pub(super) fn add_row(&mut self, row: Row) {
         self.recent.rows.push(row);
         self.added += 1;
+        self.recount();
     }
 
     pub(super) fn add_internal(&mut self, frame: InternalFrame) {
         self.recent.internal.push(frame);
         self.added += 1;
+        self.recount();
     }
 
     pub(super) fn aborted_count(&self) -> usize {
@@ -66,7 +78,12 @@ impl SegmentIndex {
     }
 
     pub(super) fn is_due(&self) -> bool {
-        self.due.is_some()
+        self.due.is_some() || self.is_far_over_budget()
+    }
+
+    /// Whether it has rows to spare, and all segments together have far too many.
+    pub(super) fn is_far_over_budget(&self) -> bool {
+        self.account.as_ref().is_some_and(|account| account.bytes() > 0 && account.budget().is_far_exceeded())
     }
 
     /// Whether more is in memory than a segment should keep there.
@@ -85,7 +102,7 @@ impl SegmentIndex {
         recent.rows.retain(|row| row.position < position);
         recent.internal.retain(|internal| internal.position < position);
         recent.aborted.retain(|aborted| aborted.marker < next_offset);
-        *self = Self { recent, ..Self::default() };
+        *self = Self { recent, account: self.account.take(), ..Self::default() };
     }
 
     /// Drops what the file has now, except the rows from `rows_from` on, as far as they are few.
@@ -101,6 +118,17 @@ impl SegmentIndex {
         *internal = internal.split_off(internal_count);
         *aborted = aborted.split_off(summary.aborted);
         self.stored = Stored { bytes: summary.bytes, internal: internal_count, aborted: summary.aborted };
+        self.recount();
+    }
+
+    /// Brings the account up to date, after the recent part has changed.
+    fn recount(&mut self) {
+        let Some(account) = &mut self.account else { return };
+        let SegmentRows { rows, internal, aborted } = &self.recent;
+        let bytes = rows.capacity() * size_of::<Row>()
+            + internal.capacity() * size_of::<InternalFrame>()
+            + aborted.capacity() * size_of::<AbortedTransaction>();
+        account.set(bytes.saturating_sub(UNCOUNTED_ROW_BYTES));
     }
 }
 
@@ -110,6 +138,7 @@ impl SegmentContent {
         if let Some(aborted) = AbortedTransaction::by(frame) {
             self.index.recent.aborted.push(aborted);
             self.index.added += 1;
+            self.index.recount();
         }
     }
 
@@ -238,8 +267,8 @@ impl Segment {
         Ok(recent.aborted[before..].iter().all(|aborted| visit(*aborted)))
     }
 
-    /// Writes the index file for what is synced, and drops that part from memory. On failure it stays there, and a later
-    /// start rebuilds the index.
+    /// Writes the index file for what is synced, and drops that part from memory. On failure it stays there while
+    /// the budget allows that. Otherwise a reader or a later start rebuilds the index.
     pub(crate) fn write_index(&self) {
         let mut content = self.content.write();
         let is_stored = content.index.recent.rows.is_empty() && !self.index.is_rebuilt();
@@ -258,25 +287,47 @@ impl Segment {
         if file::write(disk, &path, &file::encode(&summary, &content.index.recent, content.terms.terms())).is_err() {
             // A torn index fails its checks, so this removal may fail.
             drop(remove_if_there(disk, &path));
-            return;
+            // On a full disk, each attempt would otherwise leave another whole index in memory.
+            if !content.index.account.as_ref().is_some_and(|account| account.budget().is_exceeded()) {
+                return;
+            }
         }
         // Rows still change when the timestamps before them are read.
         let rows_from = (!content.index.is_final).then(|| content.timestamps_read_to());
         content.index.store(&summary, rows_from);
     }
 
-    /// Writes the index of a long sealed segment that a start had to read, before it reads the next one. All its bytes
-    /// must be below a checkpoint.
-    pub(crate) fn write_large_index(&self) {
-        let content = self.content.read();
-        if !content.index.is_crowded() {
-            return;
-        }
-        let end = content.end;
-        drop(content);
-
+    /// Writes the index of all that a start has read so far, and keeps only the last row. These bytes must be below a
+    /// checkpoint.
+    pub(crate) fn index_checkpointed(&self) {
+        let end = self.content.read().end;
         self.mark_synced(end);
         self.write_index();
+
+        // The start has read only headers, so the rows would stay for the timestamps that are still to be read.
+        let index = &mut self.content.write().index;
+        if index.stored.bytes == end {
+            index.recent.rows = index.recent.rows.last().copied().into_iter().collect();
+            index.recount();
+        }
+    }
+
+    /// Counts its rows against a budget from now on, or against none.
+    pub(crate) fn count_rows_in(&self, budget: Option<&Arc<RowBudget>>) {
+        let index = &mut self.content.write().index;
+        index.account = budget.map(RowBudget::open_account);
+        index.recount();
+    }
+
+    /// The bytes of its rows that count against the budget.
+    pub(crate) fn row_bytes(&self) -> usize {
+        self.content.read().index.account.as_ref().map_or(0, RowAccount::bytes)
+    }
+
+    /// Moves its rows to the index file: those of synced bytes now, and the others at the next sync.
+    pub(crate) fn spill_rows(&self) {
+        self.write_index();
+        self.content.write().request_index();
     }
 
     /// Replaces the index file if it was found damaged.
@@ -304,6 +355,10 @@ impl Segment {
         if content.index.recent.rows.is_empty() {
             let last = self.row_before(&content, |_| true)?;
             content.index.recent.rows.extend(last);
+            if content.index.stored.bytes > 0 {
+                let early = self.look_up(&content, IndexFile::first_timestamp)?;
+                content.timestamps.lower_first(early);
+            }
         }
         Ok(())
     }
@@ -340,6 +395,7 @@ impl Segment {
         all.aborted.extend(recent.aborted);
         content.index.recent = all;
         content.index.stored = Stored::default();
+        content.index.recount();
         self.index.clear();
 
         if is_rebuilt {

@@ -112,6 +112,12 @@ impl SegmentTimestamps {
         })
     }
 
+    /// Of a segment whose records were all read. `max` is `i64::MIN` if it has none.
+    pub(super) fn all_read(end: Cursor, max: i64) -> Self {
+        let max = stored_timestamp(max);
+        Self { max, first: max.filter(|first| *first >= 0), ..Self::new(end) }
+    }
+
     /// Adds a batch at `position`; `newest` is its highest timestamp if the records were read.
     pub(super) fn note(&mut self, position: u64, header: &BatchHeader, newest: Option<i64>) {
         let claimed = newest.unwrap_or(header.claimed_timestamp());
@@ -130,9 +136,18 @@ impl SegmentTimestamps {
         self.max.max(self.max_claimed)
     }
 
-    /// Milliseconds from the first timestamp to the highest.
-    pub(super) fn span(&self) -> Option<i64> {
-        Some(self.highest()?.saturating_sub(self.first?))
+    /// Whether all `end` bytes were read, or a timestamp that is `until` or later.
+    pub(super) fn is_certain(&self, end: u64, until: i64) -> bool {
+        self.read_to.position == end || self.max.is_some_and(|newest| newest >= until)
+    }
+
+    pub(super) fn is_only_claimed(&self) -> bool {
+        self.is_only_claimed
+    }
+
+    /// Corrects the first timestamp by one that a row shows. Without the rows, the highest one stands in for it.
+    pub(super) fn lower_first(&mut self, early: Option<i64>) {
+        self.first = self.first.into_iter().chain(early).min();
     }
 
     pub(super) fn for_index(&self) -> IndexTimestamps {
@@ -160,12 +175,13 @@ impl SegmentContent {
 
     /// Whether the highest timestamp was read from the records, or at least one that is `until` or later.
     pub(crate) fn is_max_timestamp_certain(&self, until: i64) -> bool {
-        self.timestamps.read_to.position == self.end || self.timestamps.max.is_some_and(|newest| newest >= until)
+        self.timestamps.is_certain(self.end, until)
     }
 
-    /// Whether only an older version has set the timestamps, from the headers.
-    pub(crate) fn has_only_claimed_timestamps(&self) -> bool {
-        self.timestamps.is_only_claimed
+    /// The timestamp of the first batch that has one. After a start or a truncation, it may be that of a batch in the
+    /// next 4 KiB.
+    pub(crate) fn first_timestamp(&self) -> Option<Timestamp> {
+        self.timestamps.first.map(Timestamp)
     }
 
     /// The records before this position were read.
@@ -197,6 +213,8 @@ impl SegmentContent {
     /// Forgets the timestamps after the last remaining row.
     pub(super) fn truncate_timestamps(&mut self, start: Cursor, position: u64) {
         self.timestamps.truncations += 1;
+        let early = self.recent_rows().rows.iter().map(|row| row.max_timestamp_before).find(|newest| *newest >= 0);
+        self.timestamps.lower_first(early);
         if self.timestamps.read_to.position <= position {
             // If only unread records were removed, what their headers claimed goes with them.
             self.timestamps.reach(self.timestamps.read_to, position);
@@ -281,11 +299,11 @@ impl Segment {
         }
     }
 
-    /// Writes the index again now that more timestamps are known, if the segment is sealed or has many rows in memory.
+    /// Writes the index again now that more timestamps are known, if the segment is sealed or has too many rows in memory.
     fn rewrite_index(&self) {
         let is_due = {
             let content = self.content.read();
-            content.is_sealed || content.index.is_crowded()
+            content.is_sealed || content.index.is_crowded() || content.index.is_far_over_budget()
         };
         if is_due {
             self.write_index();

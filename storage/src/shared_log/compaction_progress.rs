@@ -63,7 +63,7 @@ impl Progress {
             Ok(None) => Self::default(),
             Ok(Some(content)) => Self::decode(&content),
             Err(_) => {
-                let written = shared.state.read().segments.last().map(|segment| segment.base_offset);
+                let written = shared.state.read().segments.active().map(|segment| segment.base_offset);
                 Self { clean: Offset(0), rewritten: written.unwrap_or_default() }
             }
         }
@@ -95,7 +95,7 @@ impl SharedLog {
     pub(crate) fn save_compaction_progress(&self, progress: Progress) -> Result<(), StorageError> {
         let _alone = self.rewriting.lock();
         // The log was deleted, and its directory may belong to another one by now.
-        if self.state.read().segments.is_empty() {
+        if self.state.read().segments.all().is_empty() {
             return Ok(());
         }
         // A start forgets the unread batch, and has to find it again.

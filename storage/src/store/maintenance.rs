@@ -46,6 +46,7 @@ impl Store {
         self.prepare_spare()?;
         self.continue_erasure()?;
         self.repair_indexes();
+        self.spill_rows();
 
         // A start takes a damaged last record for a torn tail. An empty record behind it proves that it was durable.
         if !self.is_busy.swap(false, Ordering::AcqRel) && (self.has_deferred() || self.journal.lock().needs_proof()) {
@@ -97,6 +98,8 @@ impl Store {
     /// Marks logs without writes since the last call, so that the next rounds of [`Store::maintain`] sync them. A
     /// synced log needs no open file and no journal file.
     pub fn mark_idle_logs(&self) {
+        self.files.forget_closed_files();
+
         let mut idle = self.logs_with_unsynced(1);
         idle.retain(LogHandle::is_idle);
         // New topics and elections leave thousands of logs with one small entry each, and their syncs are in no hurry.

@@ -19,7 +19,7 @@ use crate::log_dir;
 use crate::open_files::OpenFiles;
 use crate::recovery;
 use crate::segment::{Segment, file_name};
-use crate::shared_log::Progress;
+use crate::shared_log::{AllLogs, Progress};
 use crate::snapshots;
 
 /// The incomplete file. It is renamed once all of it is durable.
@@ -248,7 +248,8 @@ impl IncomingTransfer {
         log_dir::write_id(disk, &self.dir, self.id)?;
         self.sync_dir_name()?;
         let replayed = ReplayedLog { state: self.end(), ..ReplayedLog::default() };
-        let found = recovery::recover(&self.files, &self.dir, self.id, &self.name, &replayed, false, &Arc::default())?;
+        let found =
+            recovery::recover(&self.files, &self.dir, self.id, &self.name, &replayed, false, &AllLogs::apart())?;
         if let Some(damage) = found.damage {
             return Err(StorageError::corrupt(&damage.path, damage.position, damage.reason));
         }

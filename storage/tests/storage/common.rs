@@ -90,6 +90,8 @@ pub(crate) fn small_options() -> Options {
         least_sizes: LeastSizes { window_bytes: 512, ..LeastSizes::default() },
         open_files: 4,
         index_bytes: 16 << 10,
+        row_bytes: 64,
+        cached_segments: 1,
         ..Options::default()
     }
 }

@@ -10,6 +10,7 @@ mod indexes;
 mod log;
 mod names;
 mod scrub;
+mod segment_memory;
 mod start;
 mod tail;
 mod times;

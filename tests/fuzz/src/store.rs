@@ -50,6 +50,8 @@ pub(crate) fn open(disk: &SimDisk, start: u64) -> Result<Vec<Found>, StorageErro
         free_space_floor_bytes: 0,
         open_files: 4,
         index_bytes: 16 << 10,
+        row_bytes: 64,
+        cached_segments: 1,
         ..Options::default()
     };
     let opened = Store::open(Arc::new(disk.clone()), Path::new(ROOT), options, &mut random)?;
