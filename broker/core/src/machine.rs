@@ -136,6 +136,9 @@ pub trait Machine: Default + Send + 'static {
     const READS_RECORDS: bool = false;
     /// What [`Self::state_bytes`] counts as.
     const STATE_KIND: Option<StateKind> = None;
+    /// Whether clients choose the timestamps of its batches. A batch that is too new for the active segment then begins
+    /// the next one. The roll comes between the decision and its entry, so no decision may rely on its entry's index.
+    const HAS_CLIENT_TIMESTAMPS: bool = false;
 
     /// Decides a request: returns at most one entry, and replies.
     fn decide(&mut self, at: &LeaderContext<'_>, request: Self::Request, token: Token, out: &mut Outcome<Self::Reply>);

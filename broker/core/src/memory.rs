@@ -6,6 +6,8 @@
 const FULL_BYTES: u64 = 2 << 30;
 
 // The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect and read.
+/// The lists of segments, and of their objects in the bucket.
+const SEGMENT_BUDGET: usize = 5;
 /// The state budget. It applies only beyond [`STATE_BUDGET_APPLIES`].
 const STATE_BUDGET: usize = 6;
 const STATE_BUDGET_APPLIES: usize = 9;
@@ -76,6 +78,11 @@ impl MemoryUse {
         let within_budget = rest_of_budget.max(self.sixteenths(STATE_BUDGET) / StateKind::ALL.len());
         let allowed = within_budget.max(self.grown_to(STATE_BUDGET_APPLIES, kind_bytes));
         allowed.min(self.grown_to(STATE_STOPS, kind_bytes)).max(self.reserve_bytes())
+    }
+
+    /// Returns the size of the lists of segments from which no segment is rolled for its age.
+    pub fn max_segment_bytes(self, held_bytes: usize) -> usize {
+        self.sixteenths(SEGMENT_BUDGET).min(self.grown_to(SHORT, held_bytes)).max(self.reserve_bytes())
     }
 
     /// Returns what each kind of state may have under any pressure. Existing clients may also exceed the budget by this much.
@@ -162,6 +169,13 @@ mod tests {
     fn the_kind_that_fills_the_budget_stops_and_the_others_do_not() {
         assert_eq!(using(900).max_state_bytes(700, 750), 700);
         assert_eq!(using(900).max_state_bytes(50, 750), 200);
+    }
+
+    #[test]
+    fn segments_stop_at_their_budget_or_before_memory_is_short() {
+        assert_eq!(using(600).max_segment_bytes(400), 500);
+        assert_eq!(using(950).max_segment_bytes(200), 250);
+        assert_eq!(using(1500).max_segment_bytes(10), 50);
     }
 
     #[test]

@@ -45,7 +45,7 @@ pub use cluster::identity::{IDENTITY_FILE, Identity};
 pub use cluster::leaders::Leader;
 pub use cluster::progress_file::{DirectoryHistory, PROGRESS_FILE, ProgressFile};
 pub use cluster::second_cluster::{Reaction, SingleNode};
-pub use cluster::state_memory::StateUse;
+pub use cluster::state_memory::{SegmentUse, StateUse};
 pub use error::{Fatal, NodeError, ReplicaError};
 pub use node::Node;
 pub use node::compaction::CompactionPass;

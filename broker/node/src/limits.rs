@@ -278,6 +278,8 @@ pub const SIGNATURE_SKEW_MS: u64 = 300_000;
 
 /// The memory that a new replica is expected to take, in the process and in the kernel.
 pub const REPLICA_BYTES: usize = 12 << 10;
+/// The memory for an object in the bucket: its row, and the result of its last check.
+pub const OBJECT_ROW_BYTES: usize = 256;
 /// The least time between two log lines about the memory for a kind of state.
 pub const STATE_MEMORY_LOG_MS: u64 = 600_000;
 

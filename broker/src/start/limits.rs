@@ -25,6 +25,11 @@ pub(super) const REDIRECT_TIME: Duration = Duration::from_millis(500);
 /// Memory for indexes that were rebuilt and are not in their files yet. A segment of 1 GiB full of small batches has an
 /// index of 8 MiB.
 pub(super) const INDEX_BYTES: usize = 128 << 20;
+/// The index rows of active segments may take this fraction of the memory. It has no upper limit, because each time
+/// that rows leave the memory, their whole index file is written again.
+pub(super) const ROW_MEMORY_PART: usize = 32;
+/// How many sealed segments stay loaded after their use. Each takes about 4 KiB.
+pub(super) const CACHED_SEGMENTS: usize = 32 * 1024;
 /// How much longer a stop takes at most for records that it has acknowledged. The whole stop then fits into the usual 30 s.
 pub(super) const COMMIT_GRACE: Duration = Duration::from_secs(15);
 /// How long a stop waits for the output of the audit log.

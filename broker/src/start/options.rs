@@ -21,7 +21,7 @@ use highwater_services::config::address::joined;
 use highwater_storage::journal::record::Boot;
 use highwater_storage::store::Options;
 
-use super::limits::INDEX_BYTES;
+use super::limits::{CACHED_SEGMENTS, INDEX_BYTES, ROW_MEMORY_PART};
 use super::ports::KafkaPorts;
 
 /// The buffers whose default sizes shrink with the memory of the process. No setting here may decide what is valid.
@@ -40,6 +40,8 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts, workers: Arc<Wor
             free_space_floor_bytes: config.free_space_floor_bytes,
             open_files: Descriptors::of_process().segment_files(0),
             index_bytes: scaled(INDEX_BYTES),
+            row_bytes: available_bytes() / ROW_MEMORY_PART,
+            cached_segments: scaled(CACHED_SEGMENTS),
             parallelism: workers.parallelism(),
             scheduler: workers,
             ..Options::default()

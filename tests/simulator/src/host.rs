@@ -329,6 +329,9 @@ impl Host {
                 },
                 open_files: 64,
                 index_bytes: 64 << 10,
+                // Rows should often go to their files, and sealed segments be unloaded between two reads.
+                row_bytes: if self.node_id == 1 { 4096 } else { 256 },
+                cached_segments: 2,
                 parallelism: if self.node_id % 3 == 0 { 3 } else { 1 },
                 ..Options::default()
             },

@@ -211,6 +211,7 @@ impl Machine for DataMachine {
     type Reply = Reply;
     type View = View;
     const STATE_KIND: Option<StateKind> = Some(StateKind::Producers);
+    const HAS_CLIENT_TIMESTAMPS: bool = true;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let mut takes_only_copies = self.is_restoring || self.is_mirrored(at.config);

@@ -28,10 +28,35 @@ pub struct StateUse {
     pub room: MemoryRoom,
 }
 
+/// The memory that grows with the number of segments on a node, including those in the bucket.
+#[derive(Clone, Copy, Debug)]
+pub struct SegmentUse {
+    /// The estimate.
+    pub bytes: usize,
+    /// The size from which the node's partitions roll by size only, if nothing else changes.
+    pub max_bytes: usize,
+}
+
+impl SegmentUse {
+    /// Whether the node's partitions roll by size only.
+    pub fn is_full(self) -> bool {
+        self.bytes >= self.max_bytes
+    }
+
+    /// Whether segments have grown well beyond their limit, by the rolls that are never put off.
+    pub(crate) fn is_far_beyond_limit(self) -> bool {
+        self.bytes - self.bytes / 8 > self.max_bytes
+    }
+}
+
 pub(crate) struct StateMemory {
     measured: Measured,
     totals: [StateTotal; StateKind::ALL.len()],
     pub(crate) delayed_budget: DelayedBudget,
+    /// The lists of local segments, as last counted.
+    pub(crate) segment_bytes: AtomicUsize,
+    /// The lists of objects in the bucket, as last counted.
+    pub(crate) object_bytes: AtomicUsize,
     peers: RwLock<BTreeMap<i32, MemoryReport>>,
     /// Whether any peer lacks room, so that a request need not take the lock to find out.
     is_any_peer_short: AtomicBool,
@@ -66,6 +91,8 @@ impl StateMemory {
             measured: Measured { limit_bytes: limit_bytes.into(), ..Measured::default() },
             totals: Default::default(),
             delayed_budget: DelayedBudget::default(),
+            segment_bytes: AtomicUsize::new(0),
+            object_bytes: AtomicUsize::new(0),
             peers: RwLock::default(),
             is_any_peer_short: AtomicBool::new(false),
             next_rejection_warning: Mutex::new(Monotonic(0)),
@@ -151,6 +178,18 @@ impl StateMemory {
         Err(ReplicaError::NoMemory)
     }
 
+    pub(crate) fn segment_use(&self) -> SegmentUse {
+        let bytes = self.segment_bytes.load(Ordering::Relaxed) + self.object_bytes.load(Ordering::Relaxed);
+        SegmentUse { bytes, max_bytes: self.current().max_segment_bytes(bytes) }
+    }
+
+    /// Whether this node and some of its peers all have memory for further segments.
+    pub(crate) fn has_memory_for_segments(&self, counts: impl Fn(i32) -> bool) -> bool {
+        let peers = self.peers.read();
+        let is_peer_full = peers.iter().any(|(node_id, report)| report.has_too_many_segments && counts(*node_id));
+        !is_peer_full && !self.segment_use().is_full()
+    }
+
     /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
     fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
         let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
@@ -211,6 +250,7 @@ impl StateMemory {
             rooms,
             free_bytes: Some(memory.free_for_state() as u64),
             max_replicas: Some(max_replicas.max(memory.reserve_bytes() / REPLICA_BYTES) as u64),
+            has_too_many_segments: self.segment_use().is_full(),
         }
     }
 

@@ -226,6 +226,9 @@ impl Node {
     ) -> Option<CompactionOptions> {
         let (raft_first_index, last_stable_offset) = Arc::clone(partition).compaction_input(kept_for)?;
         let space = self.store.check_space();
+        // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments are
+        // merged only if the rolls for `max.compaction.lag.ms` would otherwise fill the memory.
+        let merges = !config.deletes() || self.segment_use().is_far_beyond_limit();
         Some(CompactionOptions {
             raft_first_index,
             last_stable_offset,
@@ -237,9 +240,7 @@ impl Node {
             kept_offset: config.keeps_last_record.then_some(Offset(last_stable_offset.0 - 1)),
             map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
             inflated_bytes: config.max_decompressed_bytes,
-            // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments
-            // are not merged.
-            segment_bytes: if config.deletes() { 0 } else { config.segment_bytes },
+            segment_bytes: if merges { config.segment_bytes } else { 0 },
             free_bytes: space.usable() - kept_bytes(&space),
         })
     }

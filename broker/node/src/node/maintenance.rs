@@ -25,6 +25,7 @@ impl Node {
         for (log, error) in failed {
             self.log_failed(log, error, outbox);
         }
+        self.count_segments();
         self.report_space();
         self.check_controller()
     }

@@ -1,14 +1,16 @@
 //! Acts when the memory for the state of machines is short.
 
+use std::sync::atomic::Ordering;
+
 use highwater_core::controller::Request;
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
 use highwater_protocol::records::memory::ReservedMemory;
 
 use crate::base::outbox::Outbox;
-use crate::cluster::state_memory::StateUse;
+use crate::cluster::state_memory::{SegmentUse, StateUse};
 use crate::error::ReplicaError;
-use crate::limits::{MISSING_MEMORY_NAMED_MS, STATE_MEMORY_LOG_MS};
+use crate::limits::{MISSING_MEMORY_NAMED_MS, OBJECT_ROW_BYTES, STATE_MEMORY_LOG_MS};
 use crate::node::Node;
 
 /// When the log may next speak of each kind of state.
@@ -18,6 +20,7 @@ impl Node {
     /// Tells the node what its process uses. Without that, it counts only the state of its machines.
     pub fn set_measured_memory(&self, memory: MemoryUse) {
         self.context.memory.set_measured(memory);
+        self.count_segments();
     }
 
     /// Returns what the fullest node of the cluster has left for schemas and the like.
@@ -51,8 +54,25 @@ impl Node {
         self.self_check.lock().missing_memory = Some((bytes as u64, now.after_ms(MISSING_MEMORY_NAMED_MS)));
     }
 
+    /// Returns the memory that grows with the number of segments on this node.
+    pub fn segment_use(&self) -> SegmentUse {
+        self.context.memory.segment_use()
+    }
+
+    pub(super) fn count_segments(&self) {
+        self.context.memory.segment_bytes.store(self.store.segment_memory().listed_bytes, Ordering::Relaxed);
+    }
+
+    fn count_objects(&self) {
+        let replicas = self.hosting.all_data();
+        let rows: usize =
+            replicas.iter().filter_map(|replica| replica.manifest()).map(|manifest| manifest.rows().len()).sum();
+        self.context.memory.object_bytes.store(rows * OBJECT_ROW_BYTES, Ordering::Relaxed);
+    }
+
     /// Has idle producers forgotten, and logs what is short. Call it about once a second.
     pub fn check_memory(&self, now: Monotonic, outbox: &mut dyn Outbox) {
+        self.count_objects();
         self.log_short_memory(now);
         if self.context.memory.least_room(StateKind::Producers, |_| true) == MemoryRoom::Enough {
             return;

@@ -152,9 +152,11 @@ fn has_active_expired(log: &LogHandle, retention_ms: i64, wall: Timestamp) -> Re
 
 /// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule 10).
 fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
-    let rows = manifest.rows().iter().map(as_segment);
-    let files = local.into_iter().filter_map(|segment| untiered_part(segment, manifest.tiered_to));
-    rows.chain(files).collect()
+    // This reuses the memory of `local`, which may be large.
+    let mut segments: Vec<_> =
+        local.into_iter().filter_map(|segment| untiered_part(segment, manifest.tiered_to)).collect();
+    segments.splice(..0, manifest.rows().iter().map(as_segment));
+    segments
 }
 
 fn as_segment(row: &Row) -> SegmentInfo {

@@ -100,6 +100,9 @@ pub struct MemoryReport {
     /// How many replicas fit, including those that it has.
     #[prost(uint64, optional, tag = "4")]
     pub(crate) max_replicas: Option<u64>,
+    /// Its segments have used up their memory, so its leaders have to roll by size only. Release 0.5 does not send this.
+    #[prost(bool, tag = "15")]
+    pub(crate) has_too_many_segments: bool,
 }
 
 /// A frame whose arrival is reported at once.

@@ -36,7 +36,7 @@ impl<M: Machine> Inner<M> {
         account.room(|node_id| self.has_replica_on(node_id))
     }
 
-    fn has_replica_on(&self, node_id: i32) -> bool {
+    pub(super) fn has_replica_on(&self, node_id: i32) -> bool {
         self.raft.replicas().any(|(raft_id, _)| node_of(raft_id) == node_id)
     }
 }

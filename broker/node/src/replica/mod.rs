@@ -402,10 +402,10 @@ impl<M: Machine> Replica<M> {
     /// The state of this replica, for operators.
     pub fn state(self: &Arc<Self>) -> ReplicaState {
         self.with_lock(|inner| {
-            let segments = inner.raft.store().log.segments();
+            let reader = inner.raft.store().log.reader();
             ReplicaState {
-                log_bytes: segments.iter().map(|segment| segment.bytes).sum(),
-                segments: segments.len(),
+                log_bytes: reader.bytes(),
+                segments: reader.segment_count(),
                 epoch: inner.epoch(),
                 has_lost_records: self.has_lost,
                 offline: inner.offline.as_ref().map(ToString::to_string),

@@ -8,7 +8,8 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, LeaderContext, Machine, Outcome, Until, Wait};
 use highwater_core::typed_request::{AnyRequest, TypedRequest};
-use highwater_protocol::ids::{EntryId, Index, Offset};
+use highwater_protocol::ids::{EntryId, Index, Offset, Timestamp};
+use highwater_protocol::records::batch::BatchHeader;
 use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 
@@ -136,8 +137,8 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Rolls the active segment if that lets retention delete it, or a segment before it. That is so when all its
-    /// records are expired or below the log start, or when the segment alone exceeds `retention.bytes`. Returns whether
-    /// it rolled.
+    /// records are expired or below the log start, or when the segment alone exceeds `retention.bytes`. It also rolls a
+    /// segment that lack of memory has let grow beyond `retention.ms`. Returns whether it rolled.
     pub(crate) fn roll_expired(self: &Arc<Self>, log_start: Offset, expired: bool, outbox: &mut dyn Outbox) -> bool {
         let rolled = self.locked_step(outbox, |replica, inner, outbox| {
             let log = &inner.raft.store().log;
@@ -147,7 +148,9 @@ impl<M: Machine> Replica<M> {
             let limit = u64::try_from(inner.config.retention_bytes);
             let is_too_large = limit.is_ok_and(|limit| log.active_segment_bytes() >= limit);
             let is_trimmed = log_start >= log.next_offset();
-            let is_due = is_trimmed || expired || inner.config.deletes() && is_too_large;
+            let span_ms = log.active_segment().map_or(0, |active| active.span_ms());
+            let is_too_long = (0..span_ms).contains(&inner.config.retention_ms) && span_ms > inner.config.segment_ms;
+            let is_due = is_trimmed || expired || inner.config.deletes() && (is_too_large || is_too_long);
             if is_due && log.active_segment_has_records() {
                 replica.roll(inner, outbox)
             } else {
@@ -167,6 +170,12 @@ impl<M: Machine> Replica<M> {
         holds: bool,
         outbox: &mut dyn Outbox,
     ) {
+        if M::HAS_CLIENT_TIMESTAMPS
+            && let Some(Append::Batch(batch)) = &outcome.append
+        {
+            self.roll_if_too_new(inner, batch, outbox);
+        }
+
         let read_from = inner.folded;
         let appended = match outcome.append.take() {
             Some(Append::Batch(batch)) if holds && outcome.effects.is_empty() && inner.may_hold(batch.len()) => {
@@ -305,18 +314,32 @@ impl<M: Machine> Replica<M> {
         Ok(expected)
     }
 
-    /// Rolls the active segment if it is full or too old. A roll is an entry like any other. Returns whether it rolled.
+    /// Rolls the active segment if it is full, or its timestamps already span too long. A roll is an entry like any
+    /// other. Returns whether it rolled.
     #[inline(never)]
     fn roll_if_due(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {
-        let log = &inner.raft.store().log;
-        if !log.active_segment_has_records() {
-            return false;
+        let Some(active) = inner.raft.store().log.active_segment() else { return false };
+        let is_due = active.bytes >= inner.config.segment_bytes || self.ends_segment(inner, active.span_ms());
+        is_due && self.roll(inner, outbox)
+    }
+
+    /// Lets a batch that is too new for the active segment begin the next one, as in Kafka. The batch has been accepted,
+    /// so a rejected or repeated one rolls nothing.
+    fn roll_if_too_new(&self, inner: &mut Inner<M>, batch: &[u8], outbox: &mut dyn Outbox) {
+        let Some(active) = inner.raft.store().log.active_segment() else { return };
+        let header = BatchHeader::decode(batch).expect("a machine appends only valid batches");
+        if self.ends_segment(inner, active.ms_until(Timestamp(header.claimed_timestamp()))) {
+            // If the roll fails, so does the append of the batch.
+            self.roll(inner, outbox);
         }
-        let is_full = log.active_segment_bytes() >= inner.config.segment_bytes;
+    }
+
+    /// Whether a segment has to end before it spans this long. It does not while a replica lacks the memory for more.
+    fn ends_segment(&self, inner: &Inner<M>, span_ms: i64) -> bool {
         // Records can only be compacted in a sealed segment.
         let max_lag_ms = if inner.config.compacts() { inner.config.max_compaction_lag_ms } else { i64::MAX };
-        let is_old = log.active_segment_span() > inner.config.segment_ms.min(max_lag_ms);
-        (is_full || is_old) && self.roll(inner, outbox)
+        span_ms > inner.config.segment_ms.min(max_lag_ms)
+            && self.context().memory.has_memory_for_segments(|node_id| inner.has_replica_on(node_id))
     }
 
     fn roll(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {

@@ -58,8 +58,7 @@ impl RaftStorage {
     /// The last entry that Raft can do without: all replicas have it, and a start does not need it. A replica that
     /// lacks more than a few segments may be offline, and gets the segment files instead.
     fn releasable(&self, held_by_all: Index) -> Index {
-        let oldest_held =
-            self.log.segments().iter().rev().nth(HELD_SEGMENTS).map_or(0, |segment| segment.first_index.0);
+        let oldest_held = self.log.first_index_before_last(HELD_SEGMENTS).map_or(0, |index| index.0);
         self.snapshot.index.min(held_by_all.max(Index(oldest_held.saturating_sub(1))))
     }
 

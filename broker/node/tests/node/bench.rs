@@ -163,6 +163,7 @@ pub(crate) fn options(disk: &SimDisk, floor_bytes: u64) -> NodeOptions {
             free_space_floor_bytes: floor_bytes,
             open_files: 64,
             index_bytes: 64 << 10,
+            cached_segments: 2,
             parallelism: 2,
             ..Options::default()
         },

@@ -1,5 +1,6 @@
 //! Rolls, retention and DeleteRecords: a command moves the log start, then files are deleted.
 
+use highwater_core::memory::MemoryUse;
 use highwater_protocol::ids::Offset;
 
 use crate::bench::{Bench, Sent, WALL};
@@ -21,16 +22,69 @@ fn a_segment_is_rolled_when_it_is_full() {
 }
 
 #[test]
-fn a_segment_is_rolled_when_its_records_span_too_long() {
+fn a_batch_that_is_too_new_begins_the_next_segment() {
     let mut bench = Bench::new(2);
     let topic = bench.topic("t", &[("segment.ms", "1000")]);
     bench.produce(topic, &Sent::new("a").at(WALL));
     bench.produce(topic, &Sent::new("b").at(WALL + 1000));
-    bench.produce(topic, &Sent::new("c").at(WALL + 1001));
     assert_eq!(names(&bench, topic), [0]);
+    bench.produce(topic, &Sent::new("c").at(WALL + 1001));
     bench.produce(topic, &Sent::new("d").at(WALL + 1002));
-    assert_eq!(names(&bench, topic), [0, 3]);
+    assert_eq!(names(&bench, topic), [0, 2]);
     assert_eq!(bench.after_kill().values(topic), ["a", "b", "c", "d"]);
+}
+
+/// The leader compared the timestamps only after the append. So each segment began with an old batch, and ended with the
+/// next new one.
+#[test]
+fn old_and_new_timestamps_in_turn_make_two_segments() {
+    let mut bench = Bench::new(2);
+    let topic = bench.topic("t", &[]);
+    for _ in 0..10 {
+        bench.produce(topic, &Sent::new("old").at(WALL - 30 * 86_400_000));
+        bench.produce(topic, &Sent::new("new").at(WALL));
+    }
+    assert_eq!(names(&bench, topic), [0, 1]);
+}
+
+#[test]
+fn a_rejected_batch_rolls_no_segment() {
+    let mut bench = Bench::new(2);
+    let topic = bench.topic("t", &[("segment.ms", "1000"), ("message.timestamp.after.max.ms", "5000")]);
+    bench.produce(topic, &Sent::new("a").at(WALL));
+    drop(bench.send(topic, &Sent::new("from the future").at(WALL + 60_000)));
+    bench.settle();
+    assert_eq!((names(&bench, topic), bench.values(topic).len()), (vec![0], 1));
+}
+
+/// A node kept rolling short segments until it was killed.
+#[test]
+fn a_node_without_memory_for_segments_rolls_by_size_and_for_retention_only() {
+    let mut bench = Bench::new(2);
+    let topic = bench.topic("t", &[("segment.ms", "10"), ("segment.bytes", "1048576"), ("retention.ms", "5000")]);
+    bench.node.set_measured_memory(MemoryUse { limit_bytes: 16 << 10, used_bytes: 0 });
+    let mut timestamp = WALL;
+    let mut produce = |bench: &mut Bench, sent: Sent, later_ms: i64| {
+        timestamp += later_ms;
+        bench.produce(topic, &sent.at(timestamp));
+        bench.upkeep();
+        names(bench, topic).len()
+    };
+
+    let counts: Vec<usize> = (0..60).map(|_| produce(&mut bench, Sent::new("x"), 20)).collect();
+    let most = counts[59];
+    assert!(most > 20 && counts[45] == most, "{counts:?}");
+    assert!(bench.node.segment_use().is_full());
+
+    produce(&mut bench, Sent::big("x", 600_000), 0);
+    produce(&mut bench, Sent::big("x", 600_000), 0);
+    assert_eq!(produce(&mut bench, Sent::new("x"), 0), most + 1, "a full segment is rolled");
+    assert_eq!(produce(&mut bench, Sent::new("x"), 5001), most + 1);
+    bench.retain();
+    assert_eq!(produce(&mut bench, Sent::new("x"), 0), most + 2, "one that spans more than the retention is rolled");
+
+    bench.node.set_measured_memory(MemoryUse { limit_bytes: 1 << 20, used_bytes: 0 });
+    assert_eq!(produce(&mut bench, Sent::new("x"), 20), most + 3);
 }
 
 /// Five segments with one large record each, a second apart, and a sixth with a small one.

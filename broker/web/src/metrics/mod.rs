@@ -140,6 +140,15 @@ fn write_memory(page: &mut Page, shell: &Shell) {
     let help = "The size of that kind of state at which new clients have to wait.";
     page.each("highwater_state_max_bytes", help, &uses, |used| i64::try_from(used.max_bytes).ok());
 
+    let segments = shell.node.store().segment_memory();
+    let used = shell.node.segment_use();
+    page.gauge("highwater_segments", "Segments of all replicas here.", segments.segments);
+    let help = "Estimated memory for the lists of segments, here and in the bucket.";
+    page.gauge("highwater_segment_memory_bytes", help, used.bytes);
+    let help = "The size of those lists from which partitions roll by size only.";
+    page.gauge("highwater_segment_memory_max_bytes", help, used.max_bytes);
+    page.gauge("highwater_index_memory_bytes", "Memory for the index rows of active segments.", segments.row_bytes);
+
     // Only Linux reports these.
     let container = memory::of_container();
     if container.limit_bytes != usize::MAX {
@@ -223,6 +232,9 @@ fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn P
     );
     page.each("highwater_log_bytes", "Size of the partition's segments here.", replicas, |replica| {
         i64::try_from(replica.reader().bytes()).ok()
+    });
+    page.each("highwater_log_segments", "Number of the partition's segments here.", replicas, |replica| {
+        i64::try_from(replica.reader().segment_count()).ok()
     });
 }
 

@@ -19,6 +19,7 @@ mod queues;
 mod recovery;
 mod registry;
 mod schedule;
+mod segments;
 mod slowness;
 mod space;
 mod story;

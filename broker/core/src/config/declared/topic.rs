@@ -66,7 +66,7 @@ crate::settings! {
     /// The size at which a new segment starts.
     SEGMENT_BYTES: i32 = "segment.bytes".default("1073741824").at_least(1024 * 1024).synonyms(&["log.segment.bytes"]);
 
-    /// A new segment starts when the timestamps of a segment's first and newest records are this far apart.
+    /// A batch starts a new segment if its timestamp is more than this after that of the segment's first batch.
     SEGMENT_MS: i64 = "segment.ms".default("604800000").at_least(1).synonyms(&["log.roll.ms", "log.roll.hours"]);
 
     /// The largest record batch, as it is sent.

@@ -12,6 +12,7 @@ pub(super) fn current(shell: &Shell) -> Vec<String> {
     warnings.extend(short_memory(shell).or_else(|| closed_connections(shell)).or_else(|| exceeded_request(shell)));
     warnings.extend(refused_job());
     warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(shell, kind)));
+    warnings.extend(many_segments(shell));
 
     let (connections, limit) = shell.budget.connection_use(shell.max_connections());
     if is_near(connections, limit.count) {
@@ -30,6 +31,22 @@ pub(super) fn current(shell: &Shell) -> Vec<String> {
         ));
     }
     warnings
+}
+
+/// Begins a little before the limit, so that the warning stays while retention frees what new segments take again.
+fn many_segments(shell: &Shell) -> Option<String> {
+    let used = shell.node.segment_use();
+    if used.bytes < used.max_bytes - used.max_bytes / 16 {
+        return None;
+    }
+    let rolls = if used.is_full() { "roll" } else { "will soon roll" };
+    Some(format!(
+        "has {} segments, which use {} MiB of the {} MiB of memory that they may have, so its partitions {rolls} by size only and \
+         keep records longer: raise segment.ms or lower the retention of topics with many segments, or give the node more memory",
+        shell.node.store().segment_memory().segments,
+        used.bytes >> 20,
+        used.max_bytes >> 20
+    ))
 }
 
 fn is_near(used: usize, limit: usize) -> bool {
