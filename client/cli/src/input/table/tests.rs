@@ -223,7 +223,7 @@ fn encodings_are_detected_or_named() {
     for (encoding, text) in western.map(|text| (WINDOWS_1252, text)).into_iter().chain(others) {
         check(encoding.encode(&format!("a\n{text}\n")).0, "", &format!("{{'a':'{text}'}}"), "--encoding");
     }
-    check(b"a\n\xa35\n", "--encoding windows-1252", "{'a':'£5'}", "");
+    check(b"a\n\xa35\n", "--encoding windows-1252", "{'a':'£5'}", "no plain number");
     let (of_mac, ..) = MACINTOSH.encode("a\nFrédéric\n");
     check(&of_mac, "--encoding macintosh", "{'a':'Frédéric'}", "");
     check("a\nÃ¼\n", "--encoding latin1", "{'a':'Ã¼'}", "");
