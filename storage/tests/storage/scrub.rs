@@ -12,16 +12,18 @@ use highwater_storage::error::StorageError;
 use highwater_storage::log::{Log, Snapshot};
 use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::reader::Slice;
-use highwater_storage::store::Store;
+use highwater_storage::store::{Options, Store};
 
 use crate::common::{
-    append_batch, append_internal, assert_same, content, entries, flush_by_sync, fresh, open, save_snapshot,
+    append_batch, append_internal, assert_same, content, entries, flush_by_sync, fresh, open, open_with, save_snapshot,
+    small_options,
 };
 
 /// Creates three logs with three segments each, the last one active.
 fn three_logs() -> (SimDisk, Arc<Store>, Vec<Log>) {
     let disk = SimDisk::new();
-    let store = open(&disk, 1).unwrap().store;
+    // An unloaded segment forgets which bytes it trusts.
+    let store = open_with(&disk, 1, Options { cached_segments: 16, ..small_options() }).unwrap().store;
     let mut logs = Vec::new();
     for name in ["one", "two", "three"] {
         let mut log = store.create_log(name, &Snapshot::default()).unwrap();

@@ -327,7 +327,8 @@ impl<M: Machine> Replica<M> {
     /// so a rejected or repeated one rolls nothing.
     fn roll_if_too_new(&self, inner: &mut Inner<M>, batch: &[u8], outbox: &mut dyn Outbox) {
         let Some(active) = inner.raft.store().log.active_segment() else { return };
-        let header = BatchHeader::decode(batch).expect("a machine appends only valid batches");
+        // The append reports a batch that is not valid.
+        let Ok(header) = BatchHeader::decode(batch) else { return };
         if self.ends_segment(inner, active.ms_until(Timestamp(header.claimed_timestamp()))) {
             // If the roll fails, so does the append of the batch.
             self.roll(inner, outbox);
