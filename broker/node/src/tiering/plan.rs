@@ -77,8 +77,8 @@ impl RestorePlan {
         let Some(mut manifest) = SavedManifest::read(bucket, source, name).await? else {
             return Err(BucketError::Failed(format!("the backup {manifest_key} was just deleted: try again")));
         };
-        // Before `highwater.version` 11, a leader reused one name for all its manifests. That name has no time, so the choice
-        // above could not check it.
+        // Before `highwater.version` 11, a leader reused one name for all its manifests. That name has no time, so
+        // the choice above could not check it.
         if name.is_reused() && !point.includes(manifest.saved_at) {
             return Ok(None);
         }
