@@ -7,6 +7,7 @@ use highwater_protocol::message::UnregisterBrokerRequest;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
+use highwater_tests::process::Process;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
 
@@ -219,14 +220,16 @@ fn a_node_with_logins_stops_for_no_caller_without_a_certificate() {
     cluster.start_missing();
     cluster.kill(&[0, 1]);
 
-    (0..2).for_each(|node| cluster.set_list(node, &[0, 1]));
-    let listeners = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT";
-    cluster.set_arguments(0, &["-D", listeners]);
-    cluster.start_missing();
+    let list = format!("{},{}", cluster.entry(0), cluster.entry(1));
+    let settings = [("cluster.nodes", list.as_str()), ("node.id", "1"), ("listeners", "SASL_PLAINTEXT://127.0.0.1:0")];
+    let secured = Process::start_on_listeners(&cluster.directory(0), &settings);
+    cluster.set_list(1, &[0, 1]);
+    cluster.start_only(&[1]);
     wait::until("the node without logins stops", WITHIN, || is_stopped(&cluster, 1));
-    assert!(cluster.process(0).wait_for_log("rejected a connection of another node", WITHIN).is_some());
-    assert!(!is_stopped(&cluster, 0));
-    cluster.finish(&[EXPECTED, &["nobody can log in"]].concat());
+    assert!(secured.wait_for_log("rejected a connection of another node", WITHIN).is_some());
+    let (_, readiness) = get(secured.http(), "/readyz").expect("answers");
+    assert!(!readiness.contains("serves no clients"), "{readiness}");
+    cluster.finish(EXPECTED);
 }
 
 /// The cluster had forgotten the node, so its first node took itself for a copy from before that node joined, and
@@ -250,7 +253,7 @@ fn an_unregistered_node_stops_nobody() {
         let response = Wire::connect(cluster.kafka(0)).and_then(|mut wire| wire.call(&request, 0));
         response.is_ok_and(|response| response.error_code == 0)
     });
-    cluster.operate(&["cluster", "remove", "2", "--wait"]);
+    cluster.operate(&["cluster", "remove", "2", "--wait", "--yes"]);
     cluster.leave_out(1);
 
     cluster.stop(0);

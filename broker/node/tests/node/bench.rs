@@ -42,6 +42,8 @@ pub(crate) struct Recorder {
     pub(crate) wants_flush: bool,
     pub(crate) image_changed: bool,
     pub(crate) wants_upkeep: bool,
+    /// The node has an address for peers, so it reports its list of nodes.
+    pub(crate) has_address: bool,
 }
 
 impl Outbox for Recorder {
@@ -74,7 +76,7 @@ impl Outbox for Recorder {
     }
 
     fn notify_requests(&mut self) {
-        panic!("a single node sends no requests");
+        assert!(self.has_address, "a single node sends no requests");
     }
 }
 

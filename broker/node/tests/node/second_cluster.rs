@@ -305,11 +305,15 @@ fn only_a_second_cluster_stops_in_random_histories() {
     assert!(cases.len() == 10 && cases.values().all(|count| *count >= 20), "all cases occur: {cases:?}");
 }
 
+fn outbox() -> Recorder {
+    Recorder { has_address: true, ..Recorder::default() }
+}
+
 fn open(disk: &SimDisk, seed: u64) -> Arc<Node> {
     let options = NodeOptions { nodes: [(1, address(1))].into(), ..options(disk, 0) };
     let mut random = Random(seed);
     let random = Box::new(move || random.draw());
-    Node::open(Arc::new(disk.clone()), options, start_clock(), random, &mut Recorder::default()).expect("starts")
+    Node::open(Arc::new(disk.clone()), options, start_clock(), random, &mut outbox()).expect("starts")
 }
 
 /// Release 0.5 saved the claims of strangers and former members, so a node that it had stopped wrongly stayed stopped.
@@ -322,7 +326,7 @@ fn a_claim_that_the_previous_release_has_saved_must_be_repeated() {
     for is_repeated in [false, true] {
         let disk = SimDisk::new();
         disk.create_dir(Path::new("/data")).expect("creates");
-        open(&disk, 1).stop(&mut Recorder::default()).expect("stops");
+        open(&disk, 1).stop(&mut outbox()).expect("stops");
         atomic_file::write(&disk, Path::new("/data"), PROGRESS_FILE, &field(7, &claim)).expect("writes");
 
         let node = open(&disk, 2);
@@ -338,10 +342,10 @@ fn a_claim_that_the_previous_release_has_saved_must_be_repeated() {
             };
             node.receive_caller(&caller, Monotonic(1));
         }
-        node.tick(Clock { now: Monotonic(FOREIGN_NODE_MS), ..start_clock() }, &mut Recorder::default());
+        node.tick(Clock { now: Monotonic(FOREIGN_NODE_MS), ..start_clock() }, &mut outbox());
         assert_eq!(node.is_second_cluster(), is_repeated);
 
-        node.stop(&mut Recorder::default()).expect("stops");
+        node.stop(&mut outbox()).expect("stops");
         drop(node);
         assert_eq!(open(&disk, 3).is_second_cluster(), is_repeated, "after a restart");
     }
