@@ -238,13 +238,15 @@ fn a_full_disk_rejects_records_until_there_is_space() {
 
 /// Produces until the floor rejects a batch. Returns the number of acknowledged batches, and the message.
 fn fill_up(wire: &mut Wire) -> (usize, String) {
-    let deadline = Instant::now() + DEADLINE;
+    let mut deadline = Instant::now() + DEADLINE;
     let mut taken = 0;
     loop {
-        assert!(Instant::now() < deadline, "the floor is reached within {DEADLINE:?}");
+        assert!(Instant::now() < deadline, "a batch is accepted or the floor is reached within {DEADLINE:?}");
         let answer = produce(wire, "big", 1_000_000);
         if answer.error_code == 0 {
             taken += 1;
+            // The size of the disk limits this loop, however busy the host is.
+            deadline = Instant::now() + DEADLINE;
             continue;
         }
         let reason = refused(answer);
