@@ -78,12 +78,13 @@ fn a_bucket_that_is_down_for_a_day_costs_only_disk_space() {
 #[test]
 fn every_leader_counts_each_byte_once() {
     check(3, &[(Node::BytesCountedTwice.into(), "rows begin at")], |world, x| {
-        configure(world, &[("local.retention.ms", "-1"), ("segment.ms", "1000")])?;
+        configure(world, &[("local.retention.ms", "-1"), ("segment.ms", "2500")])?;
         for letter in ["a", "b", "c", "d", "e", "f", "g", "h"] {
             world.append(x, &letter.repeat(2500))?;
             world.live(1500)?;
         }
-        configure(world, &[("retention.bytes", "45000")])?;
+        // Each segment has two records. A shorter time ends the last one.
+        configure(world, &[("retention.bytes", "45000"), ("segment.ms", "1000")])?;
         for host in [LEADER, OTHER] {
             world.lead(x, host)?;
             world.live(6000)?;
