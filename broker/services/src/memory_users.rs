@@ -34,6 +34,7 @@ pub fn breakdown(shell: &Shell) -> Breakdown {
     let own = memory::current();
     let footprint = shell.image().footprint();
     let sockets = sockets::totals();
+    let segments = shell.node.store().segment_memory();
 
     // Pools also count memory that is promised and not filled yet.
     let promised_bytes = memory::with_reservations().used_bytes.saturating_sub(own.used_bytes);
@@ -41,6 +42,8 @@ pub fn breakdown(shell: &Shell) -> Breakdown {
 
     let mut estimates = vec![
         (MemoryUser::Replicas, shell.node.replica_count() * REPLICA_BYTES + footprint.topics),
+        (MemoryUser::Segments, shell.node.segment_use().bytes + segments.cached_bytes),
+        (MemoryUser::IndexRows, segments.row_bytes),
         (MemoryUser::Connections, sockets.count * CONNECTION_BYTES + sockets.queued_bytes),
         (MemoryUser::Requests, request_bytes + shell.sessions.bytes()),
         (MemoryUser::Acls, footprint.acls),
