@@ -101,6 +101,8 @@ impl AuditEvent {
 
 fn cut(mut text: String) -> String {
     text.truncate(text.floor_char_boundary(MAX_BYTES));
+    // An event may stay in memory for a minute.
+    text.shrink_to_fit();
     text
 }
 
