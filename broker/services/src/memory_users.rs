@@ -12,7 +12,7 @@ use crate::shell::Shell;
 
 /// The usual memory of a replica, and of a connection without its buffers, in the process and in the kernel.
 const REPLICA_BYTES: usize = 9 << 10;
-const CONNECTION_BYTES: usize = 10 << 10;
+const CONNECTION_BYTES: usize = 12 << 10;
 /// The pools whose holders have requests or responses in memory.
 const REQUEST_POOLS: [&str; 7] = [
     "request_bytes",
