@@ -129,7 +129,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeProducersReque
                     ErrorCode::None => None,
                     ErrorCode::ThrottlingQuotaExceeded => Some(NO_MEMORY.to_owned()),
                     // Such a name may have 32 KiB, and each partition would repeat it.
-                    ErrorCode::InvalidTopicException => None,
+                    ErrorCode::InvalidTopicException => Some("the name of the topic is invalid".to_owned()),
                     _ => Some(format!("unknown partition {name}-{partition_index} on this broker")),
                 };
                 responses.push(PartitionResponse { partition_index, error_code, error_message, active_producers });
