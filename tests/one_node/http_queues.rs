@@ -8,6 +8,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::caller::{Caller, Request};
 use highwater_tests::calls;
+use highwater_tests::clock::now_ms;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::node::TestNode;
 use highwater_tests::programs::binary;
@@ -164,7 +165,8 @@ fn a_record_that_cannot_be_decoded_is_listed_apart_and_comes_again() {
     let node = start(&[]);
     let http = node.caller();
     let mut batch = BatchBuilder::new(Compression::Zstd);
-    batch.push(&Record::new(Some("a"), Some(&"long ".repeat(100)), 1_700_000_000_000));
+    // With an old timestamp, the next record would begin a new segment, and come in a response of its own.
+    batch.push(&Record::new(Some("a"), Some(&"long ".repeat(100)), now_ms()));
     let batch = batch.build().expect("a batch");
     let mut wire = node.connect();
     assert_eq!(calls::produce(&mut wire, "t", 0, -1, batch).expect("answers").error_code, 0);
