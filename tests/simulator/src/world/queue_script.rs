@@ -34,8 +34,23 @@ impl World {
     /// Writes one batch, and waits for its acknowledgement. The records get the leader's time.
     pub fn produce(&mut self, place: PartitionId, records: impl Iterator<Item = Record>) -> Result<(), Violation> {
         let host = self.led(place)?;
+        let timestamp = self.wall(host);
+        let pending = self.send_batch(host, place, records.map(|record| Record { timestamp, ..record }));
+        match self.response(pending)? {
+            Some(data::Reply::Appended { .. }) => Ok(()),
+            other => Err(Violation(format!("{place:?} does not take a batch: {other:?}"))),
+        }
+    }
+
+    /// Lets one batch arrive at a host now, without waiting for its acknowledgement.
+    pub fn send_batch(
+        &mut self,
+        host: usize,
+        place: PartitionId,
+        records: impl Iterator<Item = Record>,
+    ) -> PendingRequest<data::Reply> {
         let mut builder = BatchBuilder::new(Compression::None);
-        records.for_each(|record| builder.push(&Record { timestamp: self.wall(host), ..record }));
+        records.for_each(|record| builder.push(&record));
         let batch = builder.build().expect("a batch can be built");
         let header = validate(&batch).expect("a new batch is valid");
         let request = data::Request::Produce {
@@ -51,10 +66,7 @@ impl World {
         pending.slot().replace(self.with(host, |node, clock, effects| {
             Some(node.data(place.0, place.1)?.submit(request, clock, effects).boxed_local())
         }));
-        match self.response(pending)? {
-            Some(data::Reply::Appended { .. }) => Ok(()),
-            other => Err(Violation(format!("{place:?} does not take a batch: {other:?}"))),
-        }
+        pending
     }
 
     /// Waits until the leader has loaded a queue, and takes up to `most` of the records that are available then.

@@ -2,6 +2,7 @@
 
 use highwater_node::planted::Bug;
 use highwater_protocol::ids::PartitionId;
+use highwater_protocol::records::record::Record;
 use highwater_simulator::ledger::Violation;
 use highwater_simulator::world::World;
 
@@ -149,17 +150,20 @@ fn a_snapshot_goes_with_its_roll() {
     check(story, 3, &[Bug::RollsOutliveCut]);
 }
 
-/// A leader that is cut off accepts records and rolls a segment. Then clients stop writing.
+/// Clients stop writing. Then a leader that is cut off accepts two batches, and rolls a segment between them.
 fn roll_alone(world: &mut World, place: PartitionId) -> Result<usize, Violation> {
     world.wait_for_a_record(place, 5000)?;
     world.be_quiet(true);
-    // Longer than `segment.ms`.
-    world.live(21_000)?;
+    world.live(1000)?;
     let leader = world.led(place)?;
     world.cut_off(&[leader]);
-    world.be_quiet(false);
+
+    // The second batch is more than `segment.ms` newer, so the snapshot of its roll includes the first.
+    for later_ms in [0, 21_000] {
+        let record = Record::new(Some("alone"), Some("alone"), world.wall(leader) + later_ms);
+        drop(world.send_batch(leader, place, std::iter::once(record)));
+    }
     world.live(900)?;
-    world.be_quiet(true);
     Ok(leader)
 }
 
