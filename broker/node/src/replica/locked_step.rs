@@ -37,6 +37,7 @@ use crate::base::flush::FlushWaiter;
 use crate::base::outbox::Outbox;
 use crate::error::{NodeError, ReplicaError};
 use crate::peer::frame::Frame;
+use crate::replica::bursts::shrink_if_empty;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
@@ -609,6 +610,7 @@ impl<M: Machine> Inner<M> {
             views.stable_bytes += self.unstable.add(pending.bytes, pending.view.unstable_from());
             views.newest = Some(pending.view);
         }
+        shrink_if_empty(&mut self.views);
         views
     }
 

@@ -9,6 +9,7 @@
 //! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
 mod backlog;
+mod bursts;
 pub(crate) mod catch_up;
 mod commit_notices;
 pub(crate) mod conf_change;

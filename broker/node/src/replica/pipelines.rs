@@ -13,6 +13,7 @@ use raft::eraftpb::{Message, MessageType};
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
 use crate::peer::window::{Credit, Place, UnsentBytes};
+use crate::replica::bursts::shrink_if_empty;
 use crate::replica::commit_notices::reports_consumers;
 use crate::replica::{Inner, Replica};
 
@@ -147,6 +148,7 @@ impl<M: Machine> Inner<M> {
                     credit.confirm();
                     pipeline.unconfirmed_ticks = 0;
                 }
+                shrink_if_empty(&mut pipeline.in_flight);
                 pipeline.has_responded = true;
                 pipeline.is_paused &= progress.matched + 1 < progress.next_idx;
             }

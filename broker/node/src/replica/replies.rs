@@ -14,6 +14,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
+use crate::replica::bursts::shrink_if_empty;
 
 type Answer<R> = Result<R, ReplicaError>;
 
@@ -158,6 +159,7 @@ impl<R: Send + 'static> Replies<R> {
         for waiting in kept.into_iter().rev() {
             self.waiting.push_front(waiting);
         }
+        shrink_if_empty(&mut self.waiting);
     }
 
     /// Rejects all requests, because the replica no longer leads or is offline.

@@ -6,6 +6,8 @@ use std::collections::VecDeque;
 
 use raft::eraftpb::Message;
 
+use crate::replica::bursts::shrink_if_empty;
+
 /// A Ready that is not known to be durable.
 pub(crate) struct UnpersistedReady {
     pub(crate) number: u64,
@@ -75,6 +77,7 @@ impl UnpersistedReadies {
                 messages.extend(first.messages);
             }
         }
+        shrink_if_empty(&mut self.waiting);
         durable
     }
 }
@@ -103,5 +106,15 @@ mod tests {
         assert_eq!(owed.take_durable().map(|(number, messages)| (number, messages.len())), Some((3, 2)));
         owed.flushed(4);
         assert_eq!(owed.take_durable().map(|(number, _)| number), Some(4));
+    }
+
+    /// The queues of a replica kept the capacity of its largest burst. With 10,000 partitions, that filled a small node.
+    #[test]
+    fn a_burst_leaves_no_memory_behind() {
+        let mut readies = UnpersistedReadies::default();
+        (1..=100).for_each(|number| readies.push(waiting(number, true, Vec::new())));
+        readies.flushed(100);
+        assert!(readies.take_durable().is_some());
+        assert_eq!(readies.waiting.capacity(), 0);
     }
 }
