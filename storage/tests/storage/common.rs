@@ -100,6 +100,11 @@ pub(crate) fn open(disk: &SimDisk, seed: u64) -> Result<OpenedStore, StorageErro
     open_with(disk, seed, small_options())
 }
 
+/// Opens a store whose index rows fit into memory, so that its start writes no index for an active segment.
+pub(crate) fn open_with_ample_rows(disk: &SimDisk, seed: u64) -> Result<OpenedStore, StorageError> {
+    open_with(disk, seed, Options { row_bytes: Options::default().row_bytes, ..small_options() })
+}
+
 pub(crate) fn open_with(disk: &SimDisk, seed: u64, options: Options) -> Result<OpenedStore, StorageError> {
     let mut random = Random(seed);
     Store::open(Arc::new(disk.clone()), Path::new(ROOT), options, &mut || random.draw())

@@ -13,7 +13,7 @@ use super::coverage::Coverage;
 use super::indices;
 use super::model::{Crash, Models, check, lost};
 use super::workload::Driver;
-use crate::common::{ROOT, open};
+use crate::common::{ROOT, open, open_with_ample_rows};
 
 /// Threads that share the work.
 const THREADS: usize = 2;
@@ -202,7 +202,7 @@ fn survive(
     let left = image.fingerprint(&logs);
     let durable = image.power_cuts(2, 0).images.swap_remove(0);
     drop(opened);
-    let again = open(&image, 78).map_err(|error| format!("the store does not open again: {error}"))?;
+    let again = open_with_ample_rows(&image, 78).map_err(|error| format!("the store does not open again: {error}"))?;
     check(&again, &found, Crash::Kill).map_err(|wrong| format!("opened again: {wrong}"))?;
     ensure!(image.fingerprint(&logs) == left, "a second recovery changes the files");
     drop(again);

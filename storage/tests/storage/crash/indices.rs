@@ -14,7 +14,7 @@ use highwater_storage::log::Log;
 use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::store::OpenedStore;
 
-use crate::common::{content, files, open};
+use crate::common::{content, files, open_with_ample_rows};
 
 const LOGS: &str = "/data/logs";
 
@@ -45,7 +45,9 @@ pub(crate) fn equal_rebuilt_ones(disk: &SimDisk) -> Result<(), String> {
     for (path, _) in index_files(disk) {
         without_indices.remove_file(&path).map_err(|error| error.to_string())?;
     }
-    let start = |image| open(image, 55).map_err(|error| format!("the store does not open without indices: {error}"));
+    let start = |image| {
+        open_with_ample_rows(image, 55).map_err(|error| format!("the store does not open without indices: {error}"))
+    };
     let (kept, rebuilt) = (start(&unchanged)?, start(&without_indices)?);
     rebuilt.store.compute_timestamps();
     kept.store.compute_timestamps();
