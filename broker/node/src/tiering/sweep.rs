@@ -116,8 +116,12 @@ impl Sweeps {
         if is_saved && self.known.is_empty() {
             self.resume(job, &listing).await?;
         }
+        // A new leader may continue an older backup, whose pieces an earlier leader has found to be garbage. So until its
+        // first sweep has succeeded, its own manifests count as late, which ends the waits of the objects that they name.
         let written = std::mem::take(&mut backups.written);
-        self.known.entry(folder).and_modify(|known| known.extend(written));
+        if !self.must_resume {
+            self.known.entry(folder).and_modify(|known| known.extend(written));
+        }
 
         // The listing comes first. If this replica leads after it, no later leader has uploaded any of these objects.
         let manifest = leader.confirmed_manifest(job).await?;

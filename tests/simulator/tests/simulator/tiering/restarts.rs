@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use highwater_simulator::run::Run;
+
 use super::deleting::create_tiered;
 use super::*;
 use crate::schedule::restart;
@@ -111,4 +113,12 @@ fn a_backup_loses_trimmed_records_although_all_nodes_keep_restarting() {
         ensure(first_offset(&world) == Some(1), "the newest backup has the trimmed record")?;
         ends_with(&mut world, x, &["b"])
     });
+}
+
+/// A new leader found the newest manifest damaged, and continued an older one, whose pieces were already waiting for
+/// their deletion. Its first sweep failed, so those waits went on, and a piece was deleted before a manifest that named it.
+#[test]
+fn a_piece_that_a_new_leader_names_again_waits_again() {
+    let report = Run { nodes: None, seconds: 90 }.of(1_799_458_888);
+    assert_eq!(report.violation, None);
 }
