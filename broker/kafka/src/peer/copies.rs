@@ -28,6 +28,7 @@ const ADVICE: &str =
 enum Objection {
     Duplicate,
     OldCopy,
+    OtherDirectory,
     UnreachedTunnel,
 }
 
@@ -62,6 +63,13 @@ pub(super) async fn answer(hello: &Hello, port: &PeerPort, served: &ServingNode)
             );
             Ok(Welcome { is_old_copy: true, ..Welcome::of(port, rejection) })
         }
+        Objection::OtherDirectory => {
+            let rejection = format!(
+                "node {own} knows node {other} with another data directory, so the connecting process has joined a \
+                 copy of this cluster: stop it, or, {ADVICE}"
+            );
+            Ok(Welcome::of(port, rejection))
+        }
         Objection::UnreachedTunnel => {
             let rejection = format!("node {own} cannot connect to node {other}: check the address of node {other}");
             Ok(Welcome::of(port, rejection))
@@ -75,7 +83,9 @@ fn objection(hello: &Hello, node: &Node) -> Option<Objection> {
         PeerAccess::Full => None,
         PeerAccess::Duplicate => Some(Objection::Duplicate),
         PeerAccess::OneWay if hello.tunnel.is_some() => Some(Objection::UnreachedTunnel),
-        // This node would try the address that an accepted connection comes from, and so reach the copy.
+        // This node would try the address that an accepted connection comes from, and so reach the copy. A real
+        // node on a new disk has registered before it connects.
+        PeerAccess::OneWay if hello.has_other_directory(node) => Some(Objection::OtherDirectory),
         PeerAccess::OneWay => match &hello.history {
             Some(history) if node.is_old_copy(hello.node_id, history) => Some(Objection::OldCopy),
             _ => None,

@@ -165,12 +165,15 @@ impl Hello {
         if self.is_first_lane { Some(0) } else { self.lane_number }
     }
 
+    /// Whether the connecting node's id is registered with another data directory.
+    pub(super) fn has_other_directory(&self, node: &Node) -> bool {
+        node.image().brokers.get(&self.node_id).is_some_and(|broker| broker.directory_id != uuid(&self.directory_id))
+    }
+
     /// Returns why this node rejects the other one, if it does.
     pub(super) fn rejection(&self, port: &PeerPort, served: &ServingNode, sender: &SenderIds) -> Option<String> {
         let identity = served.node.identity();
         let cluster = uuid(&self.cluster_id);
-        let directory = uuid(&self.directory_id);
-        let known = served.node.image().brokers.get(&self.node_id).map(|broker| broker.directory_id);
         let listed = served.node.node_addresses();
         let sender = sender.clone().among(&listed);
         if cluster != identity.cluster_id {
@@ -187,7 +190,7 @@ impl Hello {
             })
         } else if !sender.contain(self.node_id) {
             Some(format!("the certificate does not name the host of node {} in cluster.nodes", self.node_id))
-        } else if known.is_some_and(|known| known != directory) && served.node.is_alive(self.node_id) {
+        } else if self.has_other_directory(&served.node) && served.node.is_alive(self.node_id) {
             Some(format!(
                 "another node {} with a different data directory is running: give each node a unique id",
                 self.node_id

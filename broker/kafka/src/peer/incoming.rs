@@ -190,6 +190,7 @@ async fn receive_frames(
     if let Some(request) = hello.tunnel {
         return Box::pin(port.serve_tunnel(stream, request)).await;
     }
+    served.node.note_accepted(hello.node_id, hello.incarnation);
     if let Some(dialer) = port.peers.dialer(hello.node_id) {
         port.budget.note_node_host(hello.node_id, source);
         dialer.note_source(source);
@@ -270,7 +271,7 @@ fn receive_whole_frames(
         let taken = if access == PeerAccess::Full {
             served.node.receive(from, frame, served.clocks.read(), actions)
         } else {
-            served.node.receive_one_way(from, frame, served.clocks.read(), actions)
+            served.node.receive_one_way(from, frame, served.clocks.read())
         };
         if let Err(PeerFrameError::Misdirected(wanted)) = taken {
             // The other node has an older release, which does not check. It resolves the name again when it reconnects.

@@ -231,7 +231,7 @@ impl PeerPort {
                     let advice = if self.tls.is_some() { "" } else { "; if they use TLS, this node must, too" };
                     tracing::info!(
                         ?silent,
-                        "still waiting for these nodes: they do not answer, their cluster has no controller, or it needs `highwater cluster add` for this node{advice}"
+                        "still waiting for these nodes: they do not answer, their cluster has no controller, or it needs `highwater cluster add` for this node{advice}. If they no longer belong to a cluster of this node, stop them, and restart this node"
                     );
                 }
             }

@@ -77,19 +77,11 @@ impl Node {
     }
 
     /// Handles a frame of a process that this node has not reached, and that may be a copy of the peer. Its heartbeats
-    /// do not make the peer alive. They only say whether the process hears any node, and what it has seen of this
-    /// directory.
-    pub fn receive_one_way(
-        &self,
-        from: i32,
-        frame: Bytes,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), PeerFrameError> {
+    /// only say whether the process hears any node. What a copy says about data directories would stop the real nodes.
+    pub fn receive_one_way(&self, from: i32, frame: Bytes, clock: Clock) -> Result<(), PeerFrameError> {
         if let PeerMessage::Heartbeat(heartbeat) = PeerMessage::decode(frame)? {
             let is_deaf = heartbeat.report.as_ref().is_some_and(|report| report.is_deaf);
             self.deaf_nodes.set(from, is_deaf, clock.now);
-            self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);
         }
         Ok(())
     }

@@ -18,14 +18,38 @@ use crate::node::Node;
 /// The incarnation of every process of release 0.5, whose handshakes name none.
 const UNNAMED: u64 = 0;
 
-/// The processes that have accepted this node's connections, by node id.
+/// The processes of other nodes that this node has had connections with.
 #[derive(Default)]
-pub(crate) struct PeerProcesses(RwLock<BTreeMap<i32, Reached>>);
+pub(crate) struct PeerProcesses {
+    /// Those that have accepted a connection of this node.
+    reached: NewestProcesses,
+    /// Those whose connection this node has accepted.
+    callers: NewestProcesses,
+}
 
-/// The incarnations of a peer's two newest processes.
-struct Reached {
-    last: u64,
-    previous: u64,
+/// The incarnations of the two newest processes of each node, the newest first.
+#[derive(Default)]
+struct NewestProcesses(RwLock<BTreeMap<i32, [u64; 2]>>);
+
+impl NewestProcesses {
+    fn add(&self, node_id: i32, incarnation: u64) {
+        let mut nodes = self.0.write();
+        let processes = nodes.entry(node_id).or_insert([incarnation; 2]);
+        if processes[0] != incarnation {
+            *processes = [incarnation, processes[0]];
+        }
+    }
+
+    fn newest(&self, node_id: i32) -> Option<u64> {
+        self.0.read().get(&node_id).map(|processes| processes[0])
+    }
+
+    /// Whether one of them has made a broker's registration. A process of release 0.5 may have.
+    fn has_registrant(&self, broker: &Broker) -> bool {
+        let nodes = self.0.read();
+        let Some(processes) = nodes.get(&broker.node_id) else { return false };
+        processes.contains(&broker.incarnation) || processes.contains(&UNNAMED)
+    }
 }
 
 /// What a node accepts from a process that has the id of a peer.
@@ -52,17 +76,17 @@ impl Node {
 
     /// Notes that a process has accepted a connection of this node.
     pub fn note_reached(&self, node_id: i32, incarnation: u64) {
-        let mut peers = self.peer_processes.0.write();
-        let reached = peers.entry(node_id).or_insert(Reached { last: incarnation, previous: incarnation });
-        if reached.last != incarnation {
-            *reached = Reached { last: incarnation, previous: reached.last };
-        }
+        self.peer_processes.reached.add(node_id, incarnation);
+    }
+
+    /// Notes that this node has accepted a connection of a process.
+    pub fn note_accepted(&self, node_id: i32, incarnation: u64) {
+        self.peer_processes.callers.add(node_id, incarnation);
     }
 
     /// Returns what this node accepts from a process now.
     pub fn peer_access(&self, node_id: i32, incarnation: u64) -> PeerAccess {
-        let reached = self.peer_processes.0.read().get(&node_id).map(|reached| reached.last);
-        if reached == Some(incarnation) {
+        if self.peer_processes.reached.newest(node_id) == Some(incarnation) {
             PeerAccess::Full
         } else if self.is_alive(node_id) {
             PeerAccess::Duplicate
@@ -88,14 +112,13 @@ impl Node {
     }
 
     /// Whether clients may be sent to the addresses with which a broker has registered. In a copy of a cluster, they
-    /// are those of the original until the broker registers again.
+    /// are those of the original until the broker registers again. A node of the original may accept a connection of the
+    /// copy, but opens none to it.
     pub fn has_current_addresses(&self, broker: &Broker) -> bool {
         let node_id = broker.node_id;
-        let is_reached = self.peer_processes.0.read().get(&node_id).is_some_and(|reached| {
-            let processes = [reached.last, reached.previous];
-            processes.contains(&broker.incarnation) || processes.contains(&UNNAMED)
-        });
+        let PeerProcesses { reached, callers } = &self.peer_processes;
+        let is_connected_both_ways = reached.has_registrant(broker) && callers.has_registrant(broker);
         let is_heard_by_others = !self.is_alive(node_id) && self.is_reachable(node_id);
-        node_id == self.identity.node_id || is_reached || is_heard_by_others
+        node_id == self.identity.node_id || is_connected_both_ways || is_heard_by_others
     }
 }

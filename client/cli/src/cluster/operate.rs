@@ -103,7 +103,9 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
 
 fn added_sentence(id: i32, nodes_flag: &str) -> String {
     let start = format!("highwater serve --id {id} --nodes {nodes_flag} --dir DIR --kafka 0.0.0.0:9092");
-    format!("added node {id}. Start it with an empty directory, and the settings of the others:\n\n    {start}\n")
+    format!(
+        "added node {id}. Start it with the settings of the others, and with an empty directory if it is new:\n\n    {start}\n"
+    )
 }
 
 fn joined_sentence(id: i32) -> String {

@@ -11,7 +11,7 @@ use super::progress::FENCED_WITHIN;
 use super::{Cause, Problem};
 
 const ADVICE: &str = "First find out which cluster has your current records, and delete no files. Then stop the nodes \
-    of the other cluster, and start each with a new data directory and a node of the kept cluster in --nodes. Keep \
+    of the cluster that you give up, and start each with a new data directory and a node of the kept cluster in --nodes. Keep \
     their old directories: they contain the records that clients wrote to that cluster";
 
 /// Asks which cluster answers at the bootstrap addresses and at those of fenced nodes. A node without an address for peers cannot
