@@ -227,13 +227,18 @@ impl Host {
     /// Reads both clocks, as its process does.
     pub fn clock(&self, now_us: u64) -> Clock {
         let (shown, at_us) = self.shown;
-        let ran_ms = (now_us - at_us) * 1000u64.saturating_add_signed(self.drift) / 1_000_000;
+        let ran_ms = (now_us - at_us) * self.clock_speed() / 1_000_000;
         let now = shown.after_ms(ran_ms);
         let wall = Timestamp(true_time(now_us) + self.skew_ms);
         match self.node() {
             Some(node) => node.majority_time().correct(now, wall),
             None => Clock { now, wall, skew_ms: 0, dispute_ms: 0 },
         }
+    }
+
+    /// How many milliseconds its monotonic clock counts in a second.
+    pub(crate) fn clock_speed(&self) -> u64 {
+        1000u64.saturating_add_signed(self.drift)
     }
 
     /// Makes the clock fast by this many thousandths from now on.

@@ -141,6 +141,7 @@ impl World {
             Fault::LostWriteBack => disk.lose_writeback_of(".log"),
             Fault::Drift => {
                 let drift = i64::try_from(self.chance.below(1000)).unwrap_or(0) - 500;
+                tracing::info!(host, drift, "changing the speed of a clock");
                 self.hosts[host].drift_by(drift, self.now_us);
             }
             Fault::Skew => {

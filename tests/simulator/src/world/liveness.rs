@@ -13,6 +13,9 @@ use crate::ledger::Violation;
 const COMMITS_WITHIN_US: u64 = 20 * SECOND;
 /// Most terms that may begin within that time. Some faults ask for another leader.
 const MOST_TERMS: u64 = 10;
+/// An unfit replica campaigns after 39 ticks, and the others after at most 27. So it comes last only while its clock is at most
+/// this many percent as fast as theirs.
+const FASTEST_UNFIT_CLOCK_PERCENT: u64 = 144;
 
 /// What a partition has done since these hosts became its healthy majority.
 pub(super) struct Liveness {
@@ -37,6 +40,9 @@ impl World {
         for (place, replicas) in self.running_replicas() {
             let Some(partition) = image.partition(place.0, place.1) else { continue };
             let Some(majority) = self.healthy_majority(partition, &replicas) else { continue };
+            if replicas.keys().any(|host| self.outruns_majority(*host, &majority)) {
+                continue;
+            }
             let committed = majority.iter().map(|host| replicas[host].committed).max().unwrap_or_default();
             let term = majority.iter().map(|host| replicas[host].term).max().unwrap_or_default();
             let leader = replicas.values().find(|replica| replica.is_leader && replica.term == term);
@@ -95,6 +101,13 @@ impl World {
             }
         }
         None
+    }
+
+    /// Whether a host outside the majority may campaign before one in it, which may be the only one that can win.
+    fn outruns_majority(&self, host: usize, majority: &[usize]) -> bool {
+        let speed = self.hosts[host].clock_speed();
+        let is_outrun = |other: &usize| speed * 100 > self.hosts[*other].clock_speed() * FASTEST_UNFIT_CLOCK_PERCENT;
+        !majority.contains(&host) && majority.iter().any(is_outrun)
     }
 
     fn is_healthy(&self, host: usize) -> bool {
