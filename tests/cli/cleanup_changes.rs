@@ -99,7 +99,6 @@ fn the_backup_of_a_deleted_topic_goes_only_with_consent() {
 
     let bucket = Bucket::new();
     let broker = bucket.cluster(&[("remote.delete.delay.ms", "60000")]);
-    run(&broker, shorten, "");
     run(&broker, "cluster config --set remote.delete.delay.ms=1d", "");
     run(&broker, "produce gone --create", "a\n");
     run(&broker, "topic delete gone --yes", "");
@@ -109,4 +108,18 @@ fn the_backup_of_a_deleted_topic_goes_only_with_consent() {
     }
     run(&broker, "cluster config --set remote.delete.delay.ms=1h", "");
     run(&broker, &format!("{shorten} --yes"), "");
+}
+
+/// A shorter delay removed the only copy of trimmed records, without a word.
+#[test]
+fn earlier_backups_go_only_with_consent() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[]);
+    run(&broker, "cluster config --set remote.delete.delay.ms=1d", "");
+    run(&broker, "produce orders --create", "a\n");
+    run(&broker, "backup now", "");
+    run(&broker, "topic trim orders -o end --yes", "");
+
+    fails(&broker, USAGE, "cluster config --set remote.delete.delay.ms=1s", "this deletes earlier backups");
+    run(&broker, "cluster config --set remote.delete.delay.ms=1h", "");
 }

@@ -58,7 +58,7 @@ fn deleted_records_leave_by_themselves_also_after_a_restart() {
     back_up_and_delete(&broker, &bucket);
     broker.restart();
 
-    run(&broker, "cluster config --set remote.delete.delay.ms=1000", "");
+    run(&broker, "cluster config --set remote.delete.delay.ms=1000 --yes", "");
     wait::until("the mark leaves the bucket", DEADLINE, || !has_mark(bucket.path()));
     wait::until("the mark leaves the segments", DEADLINE, || !has_mark(broker.dir.path()));
     broker.restart();

@@ -2,8 +2,8 @@
 //!
 //! Invariant: what cannot be counted gets a warning, too.
 
+mod backups;
 mod count;
-mod deleted_topics;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,7 @@ pub async fn warnings(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64
     let all = async {
         let mut warnings = compare(admin, &matching(alterations, settings::is_about_cleanup), now_ms).await?;
         let of_delay = matching(alterations, settings::is_about_delete_delay);
-        warnings.extend(deleted_topics::describe(admin, &of_delay, now_ms).await?);
+        warnings.extend(backups::describe(admin, &of_delay, now_ms).await?);
         Ok::<_, Error>(warnings)
     };
 

@@ -1,21 +1,31 @@
-//! Finds the deleted topics that leave the bucket because of a shorter `remote.delete.delay.ms`.
+//! Finds the backups that leave the bucket because of a shorter `remote.delete.delay.ms`.
 
 use highwater_client::Result;
-use highwater_client::admin::Admin;
+use highwater_client::admin::{Admin, ClusterBackupState};
 
 use super::settings::{DELETE_DELAY, Layers};
 use super::{Alteration, SOON_MS};
 
-/// Returns a sentence for each deleted topic that can be restored now, and not after these changes.
+/// Returns a sentence for each deleted topic, and one for the earlier backups, that can be restored now and not after
+/// these changes.
 pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> Result<Vec<String>> {
     if alterations.is_empty() {
         return Ok(Vec::new());
     }
     let Some(delay_ms) = lowered_delay_ms(admin, alterations).await? else { return Ok(Vec::new()) };
 
+    let expires_soon = |since_ms: i64| since_ms.saturating_add(delay_ms) < now_ms + SOON_MS;
+    let backups = admin.list_backups().await?;
+
     let mut sentences = Vec::new();
-    for topic in admin.list_backups().await?.topics {
-        if topic.saved_at_ms.is_none_or(|deleted_ms| deleted_ms.saturating_add(delay_ms) < now_ms + SOON_MS) {
+    let own = backups.clusters.iter().find(|cluster| cluster.state() == ClusterBackupState::Own);
+    if own.and_then(|cluster| cluster.earliest_ms).is_some_and(expires_soon) {
+        let sentence =
+            "this deletes earlier backups: records that were trimmed, expired or compacted cannot be restored then";
+        sentences.push(sentence.to_owned());
+    }
+    for topic in backups.topics {
+        if topic.saved_at_ms.is_none_or(expires_soon) {
             sentences.push(format!(
                 "this deletes the backup of the deleted topic {}: it cannot be restored then",
                 topic.name
