@@ -56,6 +56,12 @@ impl Failed {
         self.limit(change);
     }
 
+    /// Counts the records below an offset. A merged range that reaches beyond it may count too many.
+    pub(super) fn count_below(&self, offset: i64) -> u64 {
+        let parts = self.by_first.range(..offset).filter_map(|(_, range)| range.within(0, offset - 1));
+        parts.map(|part| part.records().unsigned_abs()).sum()
+    }
+
     /// Forgets the records between two offsets. Returns whether there were any.
     pub(super) fn remove(&mut self, first: i64, last: i64, change: u64) -> bool {
         let had_records = self.cut(first, last, change);

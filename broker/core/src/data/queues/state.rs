@@ -146,12 +146,13 @@ impl QueueState {
     /// Drops what the log no longer has. Locked records stay, since their holders have them.
     pub(super) fn trim(&mut self, log_start: Offset) {
         let Some(end) = self.end else { return };
+        let dead_letters = self.failed.count_below(log_start.0);
         self.forget_failed(0, log_start.0 - 1);
         let removed = self.window.remove(0, log_start.0 - 1, Span::is_available);
         let in_window: usize = removed.iter().map(Span::records).sum();
         let delayed = self.delayed.within(..log_start.0, self.room());
         let never_handed_out = (log_start.0 - end).max(0).unsigned_abs();
-        let lost = (in_window + delayed.len()) as u64 + never_handed_out;
+        let lost = (in_window + delayed.len()) as u64 + never_handed_out + dead_letters;
         if lost == 0 {
             return;
         }
