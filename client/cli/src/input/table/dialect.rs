@@ -22,6 +22,7 @@ struct Shape {
     /// The cells that are not empty, and the index of the first.
     filled: usize,
     first_filled: usize,
+    is_last_filled: bool,
     /// Apart from years beside a name, which also head columns.
     has_numbers: bool,
     has_repeats: bool,
@@ -49,7 +50,7 @@ pub(super) fn detect(head: &[u8], named: Option<u8>, flags: &CsvFlags) -> Result
     for separator in named.map_or(SEPARATORS.to_vec(), |named| vec![named]) {
         let shapes = shapes(head, separator, flags.header_row.unwrap_or(0));
         let shapes = without_notes(&shapes);
-        let table = &shapes[if flags.header_row.is_some() { 0 } else { title_rows(shapes) }..];
+        let table = &shapes[if flags.header_row.is_some() { 0 } else { title_rows(shapes)? }..];
         let header_row = flags.header_row.or(table.first().map(|header| header.number)).unwrap_or(0);
         let dialect = Dialect {
             separator,
@@ -101,23 +102,23 @@ fn without_notes(shapes: &[Shape]) -> &[Shape] {
     }
 }
 
-/// Counts the rows above the header. In doubt there are none.
-fn title_rows(shapes: &[Shape]) -> usize {
+/// Counts the rows above the header. Fails if the last of them may be the header itself. In any other doubt there are none.
+fn title_rows(shapes: &[Shape]) -> Result<usize> {
     // A title may be longer than a short table, so the later rows decide what is usual.
     let later = &shapes[shapes.len() / 2..];
-    let Some(cells) = median(later.iter().map(|row| row.cells)) else { return 0 };
+    let Some(cells) = median(later.iter().map(|row| row.cells)) else { return Ok(0) };
     let filled = median(later.iter().map(|row| row.filled)).expect("there are rows").max(2);
     let first_column = later.iter().map(|row| row.first_filled).min().expect("there are rows");
 
     // The header of pandas and R has no name for the first column.
     let is_full =
         |row: &Shape| row.cells == cells && row.filled + usize::from(row.first_filled == first_column + 1) >= filled;
-    let Some(index) = shapes.iter().take(TITLE_ROWS).position(is_full) else { return 0 };
+    let Some(index) = shapes.iter().take(TITLE_ROWS).position(is_full) else { return Ok(0) };
     let above = &shapes[..index];
     let header = &shapes[index];
     let below = &shapes[index + 1..];
     if header.has_numbers || header.has_repeats || below.is_empty() {
-        return 0;
+        return Ok(0);
     }
 
     let heads_numbers = 2 * below.iter().filter(|row| row.has_numbers).count() > below.len();
@@ -128,7 +129,18 @@ fn title_rows(shapes: &[Shape]) -> usize {
         2 => is_set_apart || row.is_comment || heads_numbers,
         _ => (is_set_apart || row.is_comment) && heads_numbers,
     };
-    if above.iter().all(is_title) { index } else { 0 }
+    if !above.iter().all(is_title) {
+        return Ok(0);
+    }
+
+    let spans_table = |row: &Shape| row.filled > 1 && row.cells == cells && row.is_last_filled;
+    match above.last() {
+        Some(last) if spans_table(last) && !is_set_apart && !last.is_comment => Err(Error::other(format!(
+            "row {} may be a title, or a header with an unnamed column: add --header-row {} or --header-row {}",
+            last.number, last.number, header.number
+        ))),
+        _ => Ok(index),
+    }
 }
 
 fn median(numbers: impl Iterator<Item = usize>) -> Option<usize> {
@@ -146,6 +158,7 @@ impl Shape {
             cells: row.len(),
             filled: filled.len(),
             first_filled,
+            is_last_filled: row.iter().next_back().is_some_and(|cell| !cell.trim().is_empty()),
             has_numbers: is_number(filled[0]) || filled.iter().any(|cell| is_number(cell) && !is_year(cell)),
             has_repeats: filled.iter().collect::<HashSet<_>>().len() < filled.len(),
             is_comment: filled[0].starts_with("# "),

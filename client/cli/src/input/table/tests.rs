@@ -86,6 +86,15 @@ fn a_header_with_empty_cells_is_no_title() {
     rejects("name\nDoe, Jane\nRoe, Jim\n", "", "--header-row");
 }
 
+/// The header was skipped as a title, and the first row of data became the header.
+#[test]
+fn a_row_that_may_be_a_title_or_the_header_needs_a_flag() {
+    let file = "name,,age\nAnn,x,NA\nBob,y,4\nCy,z,5\n";
+    rejects(file, "", "add --header-row 1 or --header-row 2");
+    let (values, _) = read(file.as_bytes(), "--header-row 1").unwrap();
+    assert!(values.starts_with("{'name':'Ann','column1':'x',"), "{values}");
+}
+
 /// The first row of a file without a header was lost, with only a warning.
 #[test]
 fn a_header_with_a_number_needs_a_flag() {
