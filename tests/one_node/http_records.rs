@@ -114,6 +114,7 @@ fn mistakes_of_a_writer_are_named() {
     let too_many = format!("[{}{{}}]", "{},".repeat(10_000));
     for (body, status, reason) in [
         (r#"[{"value":1},{"price":1}]"#, 400, "record 2: unknown field `price`"),
+        (r#"[{"value":"a","offset":0}]"#, 400, "load that output with `highwater produce --input json`"),
         (r#"{"value":1,"value_text":"a"}"#, 400, "only one of value"),
         (r#"{"value_base64":"?"}"#, 400, "value_base64 is not base64"),
         (r#"{"partition":7}"#, 400, "there is no partition 7"),

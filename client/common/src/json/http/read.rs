@@ -122,8 +122,8 @@ struct GivenRecord<'a> {
     // A record that was read can be written as it is.
     #[serde(rename = "topic")]
     _topic: IgnoredAny,
-    #[serde(rename = "offset")]
-    _offset: IgnoredAny,
+    #[serde(borrow)]
+    offset: Option<&'a RawValue>,
     key_schema: Option<Choices>,
     value_schema: Option<Choices>,
     #[serde(rename = "key_error")]
@@ -139,6 +139,7 @@ struct HeaderBytes {
 
 impl GivenRecord<'_> {
     fn record(self, topic: &str, max_headers: usize, encoders: &mut Encoders) -> Result<Record, String> {
+        self.check_origin()?;
         self.check_schemas(encoders)?;
         let [of_key, of_value] = [self.key_schema, self.value_schema].map(Option::unwrap_or_default);
         let mut record = Record::new(topic);
@@ -168,6 +169,17 @@ impl GivenRecord<'_> {
             record = record.timestamp(timestamp(json.get())?);
         }
         Ok(record)
+    }
+
+    /// Rejects the output of `highwater consume`, whose values would be stored with another layer of quotes. It has the
+    /// offset as a number, and HTTP has it as a string.
+    fn check_origin(&self) -> Result<(), String> {
+        if self.offset.is_some_and(|json| json.get().starts_with(|first: char| first.is_ascii_digit())) {
+            let why = "its offset is a number, as in the output of `highwater consume`, where value has another meaning: \
+                       load that output with `highwater produce --input json`, or remove the offset";
+            return Err(why.to_owned());
+        }
+        Ok(())
     }
 
     /// Rejects what would be stored without the schema that its writer means.
