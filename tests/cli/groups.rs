@@ -261,3 +261,19 @@ fn a_member_commits_and_leaves_at_a_hangup() {
     assert_eq!(broker.ok(&["group", "lag", "g", "--json"], "").objects()[0]["offset"], json!(1));
     assert_eq!(broker.ok(&["group", "describe", "g", "--json"], "").objects()[0]["state"], json!("Empty"));
 }
+
+/// It waited for 15 s, less than the session of the crashed member, and exited with 0 without a record.
+#[test]
+fn exit_reads_the_backlog_after_a_member_has_crashed() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "t", "--create"], "a\n");
+    let mut crashed = broker.spawn(&["consume", "t", "--group", "g", "-X", "session.timeout.ms=18000"]);
+    let mut lines = BufReader::new(crashed.stdout.take().expect("piped")).lines();
+    lines.next().expect("a line").expect("text");
+    crashed.kill().expect("it runs");
+    crashed.wait().expect("it ends");
+
+    broker.ok(&["produce", "t"], "b\n");
+    let rerun = broker.ok(&["consume", "t", "--group", "g", "--exit", "--output", "lines"], "");
+    assert!(rerun.text().ends_with("b\n"), "{}", rerun.stderr);
+}

@@ -93,6 +93,11 @@ fn a_record_that_does_not_decode_is_shown_with_the_reason() {
     assert_eq!([&longs[0]["key"], &longs[1]["key"], &longs[2]["key"]], [keys[0], "ab", keys[2]]);
     assert!(longs.iter().all(|record| record.get("key_error").is_none()), "{longs:?}");
 
+    for mode in ["", "--group readers", "--share workers"] {
+        let failed = fixture.feed(ERROR, format!("consume orders -e --decode --output lines {mode}").trim(), "");
+        assert!(failed.stderr.contains("printed 2 values without decoding"), "{}", failed.stderr);
+    }
+
     let done = fixture.feed(OK, "consume orders -n 1 --decode --output lines", "");
     assert!(
         done.text() == "plain\n" && done.stderr.contains("orders-0 at offset 0: the value is not"),

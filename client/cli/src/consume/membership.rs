@@ -18,8 +18,9 @@ use super::{ConsumeArguments, Gaps, Limits, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::output;
 
-/// How long a member with `--exit` waits for partitions. A group takes some seconds to form.
-const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a member with `--exit` waits for partitions. A crashed member keeps its partitions until its session
+/// expires, which takes 45 s by default.
+const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a poll waits while the pipe has records. A rebalance repeats those that were taken during that time.
 const PIPE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -100,6 +101,7 @@ pub(super) async fn run(
     outlet.close(&mut stop).await;
     warn_if_lost(left)?;
     gaps.check(read.and(drained))?;
+    printer.check_all_decoded()?;
 
     if arguments.requires_all_records() && limits.records > 0 && limits.is_time_over() {
         return Err(limits.missing_records(&printer));

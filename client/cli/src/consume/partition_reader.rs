@@ -44,6 +44,7 @@ pub(super) async fn run(
         let begin = filled.map(|range| (range.topic.clone(), range.partition, range.begin)).collect();
         let read = reader.read(begin).await;
         reader.gaps.check(read)?;
+        reader.printer.check_all_decoded()?;
     }
 
     if arguments.requires_all_records() && reader.limits.records > 0 && !reader.is_at_end() {

@@ -5,6 +5,7 @@ use highwater_client::{Client, ConsumerRecord};
 use highwater_common::json::Choices;
 use highwater_common::json::command_line::{self, Decoding};
 use highwater_common::record::CliRecord;
+use highwater_common::wording;
 use highwater_schema::frame;
 
 use super::{ConsumeArguments, Output};
@@ -23,6 +24,8 @@ pub(super) struct Printer {
     /// With `--decode`.
     codecs: Option<TopicCodecs>,
     failures: u64,
+    /// Values that name a schema and were printed as bytes, in a format that cannot mark them. A key may only seem to name one.
+    undecoded_values: u64,
     /// Whether the output is a terminal, and the hint about `--decode` is still to be printed.
     may_hint: bool,
 }
@@ -36,12 +39,29 @@ impl Printer {
         }
 
         let may_hint = !arguments.decode && output::is_terminal();
-        Ok(Self { format: arguments.format.clone(), output: arguments.output, count: 0, codecs, failures: 0, may_hint })
+        Ok(Self {
+            format: arguments.format.clone(),
+            output: arguments.output,
+            count: 0,
+            codecs,
+            failures: 0,
+            undecoded_values: 0,
+            may_hint,
+        })
     }
 
     /// How many records were printed.
     pub(super) fn count(&self) -> i64 {
         self.count
+    }
+
+    /// Fails if the output has a value that `--decode` left as bytes, and does not show that.
+    pub(super) fn check_all_decoded(&self) -> Result<(), Failure> {
+        if self.undecoded_values == 0 {
+            return Ok(());
+        }
+        let values = wording::count(self.undecoded_values, "value");
+        Err(Failure::Error(format!("printed {values} without decoding: --output json marks such records")))
     }
 
     /// Appends a record to `out`. After a failure, the record must not be committed or accepted.
@@ -100,6 +120,7 @@ impl Printer {
 
     fn report(&mut self, record: &ConsumerRecord, part: Part, why: &str) {
         self.failures += 1;
+        self.undecoded_values += u64::from(part == Part::Value && names_schema(record, part));
         if self.failures <= MAX_SHOWN_FAILURES {
             eprintln!("highwater: {}: the {} is not decoded: {}", place(record), part.name(), output::escaped(why));
         } else if self.failures == MAX_SHOWN_FAILURES + 1 {

@@ -71,6 +71,7 @@ pub(super) async fn run(
     outlet.close(&mut stop).await;
     worked?;
     closed?;
+    printer.check_all_decoded()?;
 
     if arguments.requires_all_records() && limits.records > 0 && limits.is_time_over() {
         return Err(limits.missing_records(&printer));
