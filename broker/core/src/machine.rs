@@ -80,9 +80,9 @@ pub enum Wait {
 pub enum Until {
     /// The leader has appended it (acks=1).
     Appended(Wait),
-    /// It is committed.
+    /// The entry is committed.
     Committed(Wait),
-    /// It is committed, and durable on this many voters (`min.insync.replicas`).
+    /// The entry is committed, and durable on this many voters (`min.insync.replicas`).
     Replicated(Wait, usize),
 }
 

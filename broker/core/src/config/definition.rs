@@ -139,7 +139,7 @@ impl ConfigDef {
         self.at_least(lowest)
     }
 
-    /// Also allows one number outside the range.
+    /// Allows one special number outside the setting's range.
     pub const fn or(mut self, special: i64) -> Self {
         self.range.special = Some(special);
         self

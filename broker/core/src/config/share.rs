@@ -11,9 +11,9 @@ use super::{ConfigType, Settings, Value};
 crate::choice! {
     /// Which records of transactions a reader gets.
     pub enum IsolationLevel {
-        /// Only those of committed transactions.
+        /// The reader gets only the records of committed transactions.
         ReadCommitted = "read_committed",
-        /// Also those of open and aborted transactions.
+        /// The reader gets all records, including those of open and aborted transactions.
         ReadUncommitted = "read_uncommitted",
     }
 }
@@ -21,7 +21,7 @@ crate::choice! {
 crate::choice! {
     /// What happens to a dead letter that cannot be written.
     pub enum LetterFailure {
-        /// The node tries until it is written.
+        /// The node retries until the dead letter is written.
         Retry = "retry",
         /// The node gives up after five tries, and the queue keeps the record's offset instead.
         Drop = "drop",

@@ -15,10 +15,10 @@ crate::choice! {
     /// When an entry counts as durable.
     #[derive(Default)]
     pub enum FlushMode {
-        /// Once it is on stable storage.
+        /// An entry is durable once it is on stable storage.
         #[default]
         Fsync = "fsync",
-        /// Once it is in the page cache.
+        /// An entry counts as durable once it is in the page cache.
         Os = "os",
     }
 }

@@ -408,7 +408,7 @@ impl Image {
         self.brokers.values().filter(|broker| self.operations.mode(broker.node_id) != Mode::Leaving)
     }
 
-    /// Returns how many of them are not fenced.
+    /// Counts the brokers that are neither being removed nor fenced.
     pub(super) fn alive_brokers(&self) -> usize {
         self.staying_brokers().filter(|broker| !broker.is_fenced).count()
     }
@@ -450,7 +450,7 @@ impl Image {
         }
     }
 
-    /// Same, for a topic with these settings of its own.
+    /// Returns the settings in force on a broker for a topic whose own settings are `own`.
     pub fn config_with(&self, own: &Settings, node_id: i32, fixed: &Settings) -> TopicConfig {
         TopicConfig::of(own, self.broker_settings(node_id, fixed))
     }

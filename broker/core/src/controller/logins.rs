@@ -14,7 +14,7 @@ use crate::rejection::Rejection;
 /// Most logins, and their bytes.
 const LOGINS: usize = 10_000;
 const LOGIN_BYTES: usize = 32 << 20;
-/// The same for one user.
+/// Maximum number of logins of one user.
 const USER_LOGINS: usize = 100;
 const USER_LOGIN_BYTES: usize = 512 << 10;
 

@@ -25,9 +25,9 @@ pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 /// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
 #[derive(Default)]
 pub struct AvoidedNodes {
-    /// They have announced their stop, or are silent. They are fenced only after several seconds.
+    /// Nodes that have announced their stop, or send no heartbeats. They are fenced only after several seconds.
     pub absent: Vec<i32>,
-    /// Their disks are full.
+    /// Nodes whose disks are full.
     pub full: Vec<i32>,
 }
 

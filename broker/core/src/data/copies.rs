@@ -37,8 +37,8 @@ impl Copies {
         }
     }
 
-    /// The same at the end of a log, which consumers reach only by a batch that they get. So the last batch takes the offsets after
-    /// it. An empty one does only if it cannot.
+    /// Makes all offsets below `end` ready at the end of a log. Consumers reach the end only through a batch that they
+    /// receive, so the last batch is extended over the remaining offsets. An empty batch is added only if that fails.
     pub fn end_at(&mut self, end: Offset) {
         match (&mut self.held, i32::try_from(end.0 - self.next.0)) {
             (Some(batch), Ok(offsets)) if offsets_of(batch) < offsets => stamp_last_offset_delta(batch, offsets - 1),

@@ -10,7 +10,7 @@ pub(super) const PRODUCER_BYTES: usize = 360;
 
 /// How often the leader checks for idle producers.
 pub(super) const EXPIRY_CHECK_MS: u64 = 600_000;
-/// The same in a crowded partition, and while memory is short.
+/// How often the leader checks for idle producers in a crowded partition, or while memory is short.
 pub(super) const CROWDED_CHECK_MS: u64 = 10_000;
 /// How long a producer must be idle to be removed from a crowded partition. Clients retry for less than that (Java for
 /// 2 minutes, librdkafka for 5).

@@ -133,7 +133,7 @@ pub(super) enum SequenceCheck {
 #[derive(Clone, Copy)]
 pub(super) struct IdleRule {
     pub(super) now: Monotonic,
-    /// It is idle if this leader has had no batch of it for so long.
+    /// A producer is idle if this leader has received no batch from it for this long.
     pub(super) expiration_ms: u64,
     /// Without transactions, it is also idle if its last batch is below this index.
     pub(super) old_below: Index,

@@ -89,13 +89,13 @@ impl SavedQueue {
 /// What became of a group that a coordinator was to restore or copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Restored {
-    /// Its offsets are set.
+    /// The group's offsets are set.
     Done,
     /// The coordinator's image lacks the restore, or a topic.
     Later,
     /// A group of another type has its id.
     Taken,
-    /// Its offsets are copied, except those that a client has used here.
+    /// The group's offsets are copied, except those that a client has used in this cluster.
     Moved,
 }
 

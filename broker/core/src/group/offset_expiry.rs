@@ -29,7 +29,7 @@ impl RetentionStart {
         }
     }
 
-    /// The same for a consumer group.
+    /// Returns when retention starts for a consumer group's offsets, or `None` if none of them expire now.
     fn of_consumer(group: &ConsumerGroup) -> Option<Self> {
         if group.is_empty() {
             return Some(Self::Emptied(group.assignment_timestamp));

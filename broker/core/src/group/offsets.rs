@@ -38,7 +38,7 @@ type GroupOffsets = BTreeMap<String, TopicOffsets>;
 #[derive(Default, Debug)]
 pub(super) struct Offsets {
     by_group: BTreeMap<String, GroupOffsets>,
-    /// Their estimated memory.
+    /// Estimated memory of all stored offsets.
     bytes: usize,
 }
 

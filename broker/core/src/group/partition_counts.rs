@@ -16,7 +16,7 @@ const GROUP_BYTES: usize = 640;
 #[derive(Default, Debug)]
 pub(super) struct PartitionCounts {
     by_group: BTreeMap<String, BTreeMap<String, PartitionCountValue>>,
-    /// Their estimated memory.
+    /// Estimated memory of all stored partition counts.
     bytes: usize,
 }
 

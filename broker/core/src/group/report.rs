@@ -8,11 +8,11 @@ use crate::controller::image::Image;
 /// When a group was last used. The order is that of time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LastUse {
-    /// Its last member left, or it last got a commit, at this time.
+    /// The time at which the group's last member left, or the group last got a commit.
     At(Timestamp),
-    /// It belongs to workers over HTTP, who are no members.
+    /// The group belongs to HTTP workers, which are not members.
     Unknown,
-    /// It has members, or belongs to a subscription.
+    /// The group has members, or belongs to a subscription.
     Now,
 }
 

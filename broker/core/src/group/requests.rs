@@ -223,7 +223,7 @@ pub struct ReportedQueue {
     pub waiting: i64,
     /// Number of records below `end` that wait for their time.
     pub delayed: i64,
-    /// Number of those that wait for a retry.
+    /// Number of records that wait for a retry.
     pub backing_off: i64,
     /// Like `start`, but delayed records count, too.
     pub first_unfinished: i64,

@@ -100,7 +100,7 @@ pub enum Mode {
     Batches(usize),
     /// No more than asked for (Kafka's `record_limit`).
     Records,
-    /// The same, for a caller that isolates failing records itself.
+    /// No more records than asked for, for a caller that isolates failing records itself.
     Driver,
 }
 
@@ -145,11 +145,11 @@ pub enum Verdict {
         /// The end of the back-off.
         not_before: i64,
     },
-    /// It is given up, for this reason.
+    /// The record is given up, for this reason.
     Reject(String),
-    /// It is given up for its age.
+    /// The record is given up because it is too old.
     Expired,
-    /// It was not attempted.
+    /// The holder returns the record without having attempted it.
     Return,
     /// The lock starts again.
     Renew(LockTime),
@@ -275,15 +275,15 @@ pub struct QueueError {
 pub enum DropReason {
     /// A worker has rejected them.
     Rejected,
-    /// They had no attempts left.
+    /// The records had no attempts left.
     Attempts,
-    /// They were older than the maximum age.
+    /// The records were older than the maximum age.
     Age,
     /// Retention or DeleteRecords came first.
     Retention,
     /// A client has reported them as a gap.
     Gap,
-    /// Their letters could not be written.
+    /// The dead letters of the records could not be written.
     DeadLetter,
 }
 

@@ -334,7 +334,8 @@ impl TxnMachine {
         }
     }
 
-    /// Same as [`Self::send_markers`], for a state that may not be folded yet. `wait` must include its entry.
+    /// Sends a transaction's markers to the partitions that have not confirmed theirs. The state `known` may not be
+    /// folded yet, so `wait` must include its entry.
     fn send(&mut self, at: &LeaderContext<'_>, id: &str, known: &Transaction, wait: Wait, out: &mut Outcome<Reply>) {
         let TxnPhase::Prepared(result) = known.phase else {
             unreachable!("markers are sent for transactional id {id}, whose result is not decided");

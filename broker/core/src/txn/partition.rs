@@ -178,7 +178,7 @@ impl Transactions {
         batch
     }
 
-    /// Same as [`Self::last_stable_offset`], once a producer's transaction has ended.
+    /// Returns what the last stable offset will be once the transaction of `producer` has ended.
     fn last_stable_offset_without(&self, producer: i64, log_start: Offset, end: Offset) -> Offset {
         let mut others = self.open.iter().filter(|(_, id)| *id != producer);
         others.next().map_or(end, |(first, _)| log_start.max(*first))

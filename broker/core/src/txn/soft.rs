@@ -14,7 +14,8 @@ use crate::time::Deadlines;
 
 /// How long a request waits for the end of the last transaction.
 const WAIT_MS: u64 = 1_000;
-/// The same for InitProducerId, because some clients give up at the first error.
+/// How long `InitProducerId` waits for the previous transaction to end. It waits longer than others, because some
+/// clients give up at the first error.
 const INIT_WAIT_MS: u64 = 10_000;
 
 /// A request that waits until the last transaction of its id is complete.

@@ -29,7 +29,7 @@ pub(super) enum TxnPhase {
     Ongoing,
     /// The result is decided, and the partitions get their markers.
     Prepared(Marker),
-    /// All partitions have them.
+    /// All partitions have their markers.
     Complete(Marker),
 }
 

@@ -63,7 +63,8 @@ impl Action {
         (access != Access::default()).then_some(Self::Access(access))
     }
 
-    /// The same for quotas.
+    /// Returns the action that makes a mirror's quotas match those of its source, or `None` if nothing has to change.
+    /// A quota that was set in this cluster is not overwritten.
     pub fn quotas(image: &Image, mirror: &Mirror, source: &[(Entity, QuotaKey, f64)]) -> Option<Self> {
         let named: BTreeSet<_> = source.iter().map(|(entity, key, _)| (entity, *key)).collect();
         let mut access = Access::default();

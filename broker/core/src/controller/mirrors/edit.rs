@@ -21,7 +21,7 @@ use crate::rejection::Rejection;
 pub const MIRRORS: usize = 100;
 /// Most bytes of a mirror, with its settings and secrets.
 const MIRROR_BYTES: usize = 256 << 10;
-/// A new mirror skips between so many producer ids and twice as many.
+/// A new mirror skips between this number of producer ids and twice this number.
 const SKIPPED_PRODUCER_IDS: u64 = 1 << 40;
 
 /// A change of one mirror.

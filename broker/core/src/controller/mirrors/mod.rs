@@ -76,7 +76,7 @@ impl Mirrors {
         self.topics.iter().map(|(_, topic)| topic).filter(|topic| !topic.is_deleted())
     }
 
-    /// Returns those of one mirror.
+    /// Returns the topics of one mirror, including promoted ones, sorted by name.
     pub fn topics_of<'a>(&'a self, mirror: &'a str) -> impl Iterator<Item = &'a Arc<MirroredTopic>> {
         self.topics().filter(move |topic| topic.mirror == mirror)
     }
@@ -130,7 +130,7 @@ impl Mirrors {
         self.put_topic(MirroredTopic { name, mirror, phase: Phase::Promoted.into(), ..MirroredTopic::default() });
     }
 
-    /// Returns the changes that make this of nothing.
+    /// Returns the changes that rebuild the state of all mirrors from an empty image.
     pub(super) fn as_changes(&self) -> Vec<Change> {
         let mut changes: Vec<Change> = self.iter().map(|mirror| Mirror::clone(mirror).into()).collect();
         changes.extend(self.topics.iter().map(|(_, topic)| MirroredTopic::clone(topic).into()));

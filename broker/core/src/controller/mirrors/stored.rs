@@ -75,13 +75,13 @@ pub struct MirroredTopic {
 /// The life of a mirrored topic.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Phase {
-    /// Its leaders fetch from the source, unless the whole mirror is paused.
+    /// The topic's leaders fetch from the source, unless the whole mirror is paused.
     Copying = 0,
-    /// They do not.
+    /// The topic's leaders do not fetch from the source.
     Paused = 1,
-    /// Its leaders end the mirror in their logs. There is no way back.
+    /// The topic's leaders end the mirror in their logs. This cannot be undone.
     Promoting = 2,
-    /// It is an ordinary topic, but the offsets of groups are still copied.
+    /// The topic is an ordinary topic, but the offsets of groups are still copied.
     Promoted = 3,
 }
 

@@ -18,7 +18,7 @@ use crate::controller::image::{Image, Partition, uuid_of};
 
 /// Limit of running moves that copy to one node.
 const MOVES_PER_NODE: usize = 16;
-/// Limit of large ones among them.
+/// Limit of running moves that copy large replicas to one node.
 const LARGE_MOVES_PER_NODE: usize = 2;
 /// A move is large from this size on.
 const LARGE_BYTES: u64 = 16 << 20;

@@ -25,13 +25,13 @@ const MAX_NODES: usize = 1000;
 pub enum Mode {
     /// Everything.
     Active = 0,
-    /// It keeps its replicas, but leads none, and gets new ones only if there are too few other nodes.
+    /// The node keeps its replicas, but leads none, and gets new ones only if there are too few other nodes.
     Drained = 1,
-    /// Its replicas are moving to other nodes.
+    /// The node's replicas are moving to other nodes.
     Leaving = 2,
-    /// It has nothing left, and still follows the controller's log, to learn that it has to stop.
+    /// The node has no replicas left. It still follows the controller's log, to learn that it has to stop.
     Stopping = 3,
-    /// It is no node of the cluster, even if `cluster.nodes` names it.
+    /// The node is not part of the cluster, even if `cluster.nodes` names it.
     Removed = 4,
 }
 

@@ -22,7 +22,7 @@ use crate::rejection::Rejection;
 
 /// A node's bytes may differ from its share by one in this many.
 const TOLERANCE: i128 = 10;
-/// And always by this many bytes, below which the numbers of replicas say more about the load.
+/// A node's bytes may always differ from its share by this amount. Below it, replica counts say more about the load.
 const TOLERATED_BYTES: i128 = 32 << 20;
 
 /// What the nodes that answered have on their disks.
@@ -107,7 +107,7 @@ enum Goal {
     /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one later.
     FullestOfTopic,
     Topic,
-    /// The same for `Replicas`.
+    /// Like `Replicas`, but only nodes with more replicas than the average give one away.
     Fullest,
     Replicas,
 }

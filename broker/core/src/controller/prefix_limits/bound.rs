@@ -12,7 +12,7 @@ const RETENTIONS: [&str; 4] = ["retention.ms", "retention.bytes", "local.retenti
 pub(super) enum Bound<'a> {
     /// Written as `1..3`, `..3` or `1..`.
     Numbers(RangeInclusive<f64>),
-    /// The same, where a negative value is above all others.
+    /// A range such as `1..3` for a retention setting, where a negative value counts as infinite.
     Retention(RangeInclusive<f64>),
     /// Written with commas between them.
     Words(Vec<&'a str>),

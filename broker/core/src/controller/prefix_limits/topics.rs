@@ -14,7 +14,7 @@ use crate::config::topic::TopicConfig;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::rejection::Rejection;
 
-/// A topic that takes all the disk of its prefix has at least so many segments in each partition.
+/// Minimum number of segments in each partition of a topic that uses the whole disk limit of its prefix.
 const SEGMENTS_AT_LIMIT: u64 = 16;
 /// The lowest value of `segment.bytes`.
 const LEAST_SEGMENT_BYTES: u64 = 1 << 20;

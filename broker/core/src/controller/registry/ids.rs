@@ -7,7 +7,7 @@ use crate::controller::change::Change;
 
 /// More ids than anybody gives out unnoticed.
 const SKIPPED_IDS: i32 = 1_000_000;
-/// Up to so many more are skipped at random, so that two clusters that skip from the same id end far apart.
+/// Limit of the random number of extra ids to skip, so that two clusters that skip from the same id end far apart.
 const RANDOM_IDS: u64 = 1 << 24;
 
 impl Registry {

@@ -38,7 +38,7 @@ pub use self::settings::{Compatibility, Config, Mode, SubjectSettings};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Registry {
     contexts: RedBlackTreeMapSync<String, SchemaContext>,
-    /// Those with a version or a setting. The settings of a context are under its empty name.
+    /// The subjects that have a version or a setting. The settings of a context are under its empty subject name.
     subjects: RedBlackTreeMapSync<SubjectName, Subject>,
     /// The GUID, context and id of each schema. Numbers compare faster than bytes.
     guids: RedBlackTreeSetSync<(u128, String, i32)>,

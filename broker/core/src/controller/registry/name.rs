@@ -49,7 +49,7 @@ impl SubjectName {
         Ok(subject)
     }
 
-    /// Also reads `:.shop:`, which stands for that context.
+    /// Parses a subject name, or a bare context such as `:.shop:`. A name without a context is in `context`.
     pub fn parse_or_context(text: &str, context: &str) -> Result<Self, RegistryError> {
         let subject = match text.strip_prefix(':').filter(|rest| rest.starts_with('.')) {
             Some(rest) => {

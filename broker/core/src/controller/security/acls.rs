@@ -75,11 +75,11 @@ pub struct Acls {
     /// The patterns in which each principal has rules.
     by_principal: RedBlackTreeMapSync<String, RedBlackTreeSetSync<(ResourceType, PatternType, String)>>,
     count: usize,
-    /// How many of them name a group.
+    /// Number of rules that name a group.
     group_count: usize,
 }
 
-/// Who wants something.
+/// The client whose access is checked against the ACLs.
 #[derive(Clone, Copy, Debug)]
 pub struct Subject<'a> {
     /// As in `User:orders`.
@@ -157,7 +157,7 @@ impl<'a> Pattern<'a> {
         of_user.chain(self.about_groups(who, address, operation))
     }
 
-    /// Returns those of them that name one of the client's groups.
+    /// Returns this pattern's rules for an address and an operation that name one of the client's groups.
     fn about_groups(
         self,
         who: &Subject<'_>,

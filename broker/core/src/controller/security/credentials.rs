@@ -31,7 +31,7 @@ pub enum ScramMechanism {
 }
 
 impl ScramMechanism {
-    /// Both of them.
+    /// All SCRAM mechanisms.
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
     /// Returns its number in Kafka's protocol.

@@ -85,7 +85,7 @@ impl Security {
         self.epoch += 1;
     }
 
-    /// Returns the changes that make this of nothing.
+    /// Returns the changes that rebuild the security state from an empty image.
     pub(super) fn as_changes(&self) -> Vec<Change> {
         let mut changes = self.credentials.as_changes();
         changes.extend(self.acls.iter().map(|acl| Kind::Acl(acls::change(&acl)).into()));

@@ -36,7 +36,7 @@ pub enum QuotaKey {
 }
 
 impl QuotaKey {
-    /// All of them.
+    /// All quota keys.
     pub const ALL: [Self; 5] = [
         Self::ProducerByteRate,
         Self::ConsumerByteRate,

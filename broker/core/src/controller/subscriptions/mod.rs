@@ -57,7 +57,7 @@ pub struct Subscription {
     pub is_paused: bool,
     /// The names of its topics, which need not exist.
     pub topics: Vec<String>,
-    /// Who last changed its settings.
+    /// The user who last changed the subscription's settings.
     pub owner: Owner,
     /// Whether that user was deleted since.
     pub owner_state: OwnerState,

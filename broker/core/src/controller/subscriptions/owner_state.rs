@@ -11,11 +11,11 @@ use crate::rejection::Rejection;
 /// Whether the owner of a subscription was deleted. A missing password does not say so: the user may have a certificate or a token.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum OwnerState {
-    /// It became the owner before `highwater.version` 15.
+    /// The user became the owner before `highwater.version` 15.
     Unknown = 0,
-    /// It was not deleted.
+    /// The owner was not deleted.
     Present = 1,
-    /// It was, and that has paused the subscription.
+    /// The owner was deleted, which paused the subscription.
     Deleted = 2,
 }
 

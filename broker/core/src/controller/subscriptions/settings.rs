@@ -109,7 +109,7 @@ pub struct DeliverySettings {
 /// Which records must not overtake each other.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Order {
-    /// Those with the same key.
+    /// Records with the same key stay in order.
     Key,
     /// All of a partition.
     Partition,
@@ -131,11 +131,11 @@ pub struct Retry {
 /// What happens to a record without attempts left.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Exhausted {
-    /// It becomes a dead letter.
+    /// The record becomes a dead letter.
     DeadLetter,
-    /// It is tried again after each longest back-off.
+    /// The record is retried without limit, each time after the longest back-off.
     Block,
-    /// It is dropped and counted.
+    /// The record is dropped and counted.
     Drop,
 }
 

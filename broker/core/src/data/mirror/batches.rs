@@ -19,7 +19,7 @@ const MAX_SKIPPED_OFFSETS: i64 = 1 << 44;
 /// The batches to append for one answer.
 pub(super) struct Converted {
     pub(super) batches: Vec<BytesMut>,
-    /// The offset after them.
+    /// The offset after the last of the converted batches.
     pub(super) end: Offset,
     /// The source's epoch of its last batch.
     pub(super) source_epoch: Option<i32>,
@@ -29,7 +29,7 @@ pub(super) struct Converted {
 
 /// The aborted transactions of an answer, which is read in order.
 struct Aborted {
-    /// The producers and first offsets of those that have not begun yet, the earliest last.
+    /// The producer ids and first offsets of the aborted transactions that have not begun yet, the earliest last.
     later: Vec<(i64, i64)>,
     open: BTreeSet<i64>,
 }

@@ -22,7 +22,7 @@ use crate::config::topic::TopicConfig;
 
 /// Shortest time between two commands that only say that a compacted partition has everything. Each wakes it up.
 const MIN_NOTE_PAUSE_MS: i64 = 60_000;
-/// Longest time between them.
+/// Longest time between two commands that only say that a compacted partition is fully copied.
 const MAX_NOTE_PAUSE_MS: i64 = 600_000;
 
 /// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them has

@@ -8,7 +8,7 @@ use highwater_protocol::ids::Monotonic;
 const ANSWER_MS: u64 = 400;
 /// How soon to ask again after the coordinator was unavailable.
 const QUICK_RETRY_MS: u64 = 50;
-/// The same once it has been so for a while.
+/// How soon to ask the coordinator again once more than `QUICK_RETRIES` messages have had no answer.
 const SLOW_RETRY_MS: u64 = 500;
 /// Number of messages without an answer after which the longer of these counts.
 const QUICK_RETRIES: u32 = 40;

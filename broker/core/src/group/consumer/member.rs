@@ -25,12 +25,12 @@ pub(super) const STATIC_LEAVE_EPOCH: i32 = -2;
 /// How far a member has come towards its target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(in crate::group) enum MemberState {
-    /// It has everything that its epoch assigns to it.
+    /// The member has all partitions that its epoch assigns to it.
     #[default]
     Stable,
-    /// It must still revoke partitions.
+    /// The member must still revoke partitions.
     Unrevoked,
-    /// It waits for partitions that other members must release.
+    /// The member waits for partitions that other members must release.
     Unreleased,
     /// A state of a newer release.
     Unknown,

@@ -32,9 +32,9 @@ const MAX_REFRESH_MS: i64 = 600_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum RegexChange {
     No,
-    /// It has, and the new one has not been matched yet.
+    /// The member has changed its regular expression, and the new one has not been matched against topics yet.
     Unresolved,
-    /// It has, and the matching topics are known.
+    /// The member has changed its regular expression, and the matching topics are known.
     Resolved,
 }
 

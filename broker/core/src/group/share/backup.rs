@@ -16,7 +16,7 @@ use crate::record::Change;
 
 /// A whole queue has to fit into one entry when it comes back.
 const SAVED_QUEUE_BYTES: usize = 64 * 1024;
-/// The same for the failed records of a group.
+/// Byte limit for the failed records of one group in a backup. They have to fit into one entry when restored.
 const SAVED_FAILED_BYTES: usize = 512 * 1024;
 
 impl GroupMachine {

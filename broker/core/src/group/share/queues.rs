@@ -18,7 +18,7 @@ use crate::record::Change;
 
 /// The fence of a queue that no leader has loaded. It is lower than any leader's.
 pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
-/// The same for a queue that a mirror has set, and may set again.
+/// The fence of a queue that a mirror has set, and may set again. It is lower than any leader's fence.
 pub(super) const COPIED: Fence = Fence { term: -1, sequence: 1 };
 
 /// The memory of a group's maps, of a topic, of a queue with what its leader needs to run it, and of a range or a delayed record.
@@ -26,7 +26,7 @@ const GROUP_BYTES: usize = 2048;
 const TOPIC_BYTES: isize = 256;
 const QUEUE_BYTES: isize = 4096;
 const RANGE_BYTES: isize = 128;
-/// The same for a range of failed records, with its reason.
+/// Estimated memory of a range of failed records, with its reason.
 const FAILED_BYTES: isize = 384;
 
 /// The delayed records of one generation of a queue, by offset.
@@ -313,7 +313,8 @@ fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) -> isize {
     }
 }
 
-/// The same for an inner map, which exists only while it has any.
+/// Sets or removes a value in the inner map of `key`, and removes that map if it is empty. Returns the change in the
+/// number of values.
 fn set_within<K: Ord + Copy, V>(
     maps: &mut BTreeMap<K, BTreeMap<i64, V>>,
     key: K,
