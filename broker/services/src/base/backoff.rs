@@ -10,7 +10,7 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Returns the first pause, doubled so many times.
+    /// Returns the first pause doubled `doublings` times, but at most the longest pause.
     pub fn pause(self, doublings: u32) -> Duration {
         self.first.saturating_mul(2_u32.saturating_pow(doublings)).min(self.longest)
     }

@@ -38,7 +38,7 @@ pub struct Budget {
     /// `connections.max.idle.ms`
     pub max_idle: Duration,
     descriptors: Descriptors,
-    /// Its segments get the descriptors that clients leave.
+    /// The node, whose segments get the file descriptors that clients do not use.
     node: OnceLock<Weak<Node>>,
     usage: Mutex<SocketUsage>,
     socket_closed: Notify,
@@ -106,7 +106,7 @@ struct SocketUsage {
     last_socket: u64,
     claims: usize,
     http_claims: usize,
-    /// Those beyond the limits. No other number here includes them.
+    /// Operator connections that were admitted beyond the limits. No other count in this struct includes them.
     operator_claims: usize,
     /// The claims that count towards `max.connections`, in total and by address.
     connections: usize,
@@ -116,7 +116,7 @@ struct SocketUsage {
 #[derive(Default)]
 struct Sockets {
     open: usize,
-    /// Those that may be closed to make room, by the time from which they may, and their number.
+    /// The sockets that may be closed to make room, keyed by the earliest time for that and by the socket's number.
     closable: BTreeMap<(Instant, u64), Arc<Notify>>,
     /// When a new connection last found no room.
     crowded: Option<Instant>,

@@ -8,7 +8,7 @@ use highwater_protocol::message::describe_load_response::LagSample;
 
 /// The time between two measurements.
 pub const INTERVAL: Duration = Duration::from_secs(30);
-/// Those of one hour are kept.
+/// Number of lag measurements to keep: one hour's worth.
 const MEASUREMENTS: usize = 120;
 /// A measurement has at most this many pairs of a group and a topic. So the history takes up to 3 MB.
 pub const MOST_SAMPLES: usize = 500;

@@ -10,7 +10,7 @@ pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(20);
 pub(crate) const SLOW_WRITE_MEMORY: Duration = Duration::from_millis(250);
 /// The longest time for which the steps of an input wait for those of the inputs behind it.
 pub(crate) const GATHER_TIME: Duration = Duration::from_millis(2);
-/// With so many threads blocked in writes, all producers wait. The runtime has 512 threads for work that blocks.
+/// Number of threads blocked in writes at which all producers wait. The runtime has 512 threads for blocking work.
 pub(crate) const BLOCKED_WRITERS: usize = 128;
 /// Minimum buffer space for a read from a socket.
 pub const READ_BYTES: usize = 64 * 1024;
@@ -44,7 +44,7 @@ pub(crate) const GROWTH_CHECK: Duration = Duration::from_millis(1);
 pub(crate) const BREAKDOWN_AGE: Duration = Duration::from_secs(1);
 /// An inode and its directory entry. The kernel lists them as reclaimable, but keeps them while they are in use.
 pub(crate) const INODE_BYTES: usize = 1280;
-/// The other kernel memory of a socket without its buffers, where no cgroup reports it.
+/// Kernel memory of a socket, not counting its buffers. Used where no cgroup reports it.
 pub(crate) const SOCKET_BYTES: usize = 3072;
 /// The buffers of sockets may grow by this part of the memory.
 pub(crate) const SOCKET_BUDGET_PART: usize = 4;

@@ -29,9 +29,9 @@ pub struct Notifiers {
     pub heartbeats: Notifier,
     /// The controller's image has changed.
     pub(crate) image: Notify,
-    /// The same, for the task that starts the deliveries of subscriptions.
+    /// Tells the task that starts the deliveries of subscriptions that the controller's image has changed.
     pub subscriptions: Notify,
-    /// The same, for the task that starts to copy the records of mirrors.
+    /// Tells the task that starts to copy the records of mirrors that the controller's image has changed.
     pub mirrors: Notify,
     /// Number of changes of users and ACLs.
     pub security: watch::Sender<u64>,

@@ -126,7 +126,7 @@ pub struct Config {
     pub push: PushSettings,
     /// What mirrors may copy from.
     pub mirror_sources: Vec<Destination>,
-    /// Those of them that may get tokens for IAM.
+    /// The mirror sources that may receive IAM tokens.
     pub iam_hosts: Vec<Destination>,
     /// The broker's rack.
     pub rack: Option<String>,

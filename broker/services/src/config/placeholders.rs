@@ -5,11 +5,12 @@ use highwater_text::providers::{self, Providers};
 use super::without_effect::has_no_effect;
 use super::{ConfigError, RawConfig};
 
-/// These are read only by `OfListener::secret`, and only where TLS is used.
+/// The TLS password settings. Only `OfListener::secret` reads them, and only where TLS is used.
 const TLS_PASSWORDS: [&str; 3] = ["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"];
 
 impl RawConfig {
-    /// Also removes the settings of single providers, which are not in the table of settings.
+    /// Replaces the placeholders of config providers in all values. Removes the settings of individual providers, which
+    /// are not in the table of settings.
     pub(super) fn replace_placeholders(&mut self) -> Result<(), ConfigError> {
         let providers = Providers::new(&self.kafka);
         self.kafka.retain(|key, _| key == "config.providers" || !providers::is_setting(key));

@@ -14,7 +14,7 @@ use super::{ConfigError, KafkaListener, RawConfig, TokenSettings};
 /// What the node takes from the identity provider of its people.
 #[derive(Clone, Debug)]
 pub struct SsoSettings {
-    /// Those of the first listener that trusts the provider.
+    /// The token settings of the first listener that trusts the provider.
     pub tokens: TokenSettings,
     pub groups_claim: Option<String>,
     pub client: Option<SsoClient>,

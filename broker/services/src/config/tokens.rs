@@ -25,7 +25,7 @@ pub struct TokenSettings {
     /// CAs that may have issued the certificate of the identity provider, beside those of the system.
     pub(crate) authorities: Option<PemSource>,
     pub(crate) trust_passwords: StorePasswords,
-    /// Who must have issued a token. Nothing allows any issuer that signs with these keys.
+    /// The issuer that a token must name. `None` allows any issuer that signs with the provider's keys.
     pub(crate) issuer: Option<String>,
     /// A token must be for one of these. None allow a token for any other service.
     pub audiences: Vec<String>,

@@ -12,7 +12,7 @@ use super::limits::{EVENT_FILE_BYTES, UNWRITTEN_EVENT_BYTES};
 
 pub(super) const NAME: &str = "events.jsonl";
 
-/// A start looks for the last event in so many bytes at the end of the file.
+/// Number of bytes at the end of the file in which a starting node looks for the last event.
 const TAIL_BYTES: u64 = 16 * 1024;
 
 /// Which events to read: the newest `limit` of those that are recent enough.

@@ -27,7 +27,7 @@ pub struct LineOutput {
 
 struct LineQueue {
     lines: VecDeque<Vec<u8>>,
-    /// Of those lines, and of the one that is being written.
+    /// Total size of the queued lines and of the line that is being written.
     bytes: usize,
     lost: u64,
 }

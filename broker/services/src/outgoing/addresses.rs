@@ -37,7 +37,8 @@ const V4: [([u8; 4], u32, AddressScope); 17] = [
     ([240, 0, 0, 0], 4, AddressScope::Private),
 ];
 
-/// The same by the first two groups. All others are private.
+/// The scopes of IPv6 ranges, by the first two groups of an address. The first match decides. All other addresses are
+/// private.
 const V6: [([u16; 2], u32, AddressScope); 9] = [
     ([0xff00, 0], 8, AddressScope::Unusable),
     // Loopback, and the old forms that carry an IPv4 address.

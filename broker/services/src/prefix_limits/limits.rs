@@ -10,7 +10,8 @@ pub(super) const MEASUREMENT_WAIT: Duration = Duration::from_secs(1);
 pub(super) const REJECTION_MS: u64 = 250;
 /// How long a request waits for earlier records, if they decide whether it fits.
 pub const RESERVATION_WAIT: Duration = Duration::from_secs(1);
-/// It measures again after a random pause up to this long. Otherwise two nodes could keep seeing each other's attempts.
+/// Longest random pause before a disk reservation measures usage again. Without it, two nodes could keep seeing each
+/// other's attempts.
 pub(super) const RESERVATION_PAUSE_MS: u64 = 40;
 /// The log says that a prefix has room again below this part of its limit. So one that stays near it does not fill the log.
 pub(super) const REPORTED_ROOM_PERCENT: u64 = 75;

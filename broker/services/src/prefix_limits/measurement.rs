@@ -58,7 +58,7 @@ pub fn used(shell: &Shell, image: &Image, limits: &PrefixLimits, amount: Amount)
     })
 }
 
-/// Checks that topics may grow at once by so many bytes, which are those of all replicas.
+/// Checks that the disk limits let each topic grow at once by the given bytes, summed over all its replicas.
 pub async fn check_growth(shell: &Shell, topics: &[(&str, u64)]) -> Result<(), Rejection> {
     let image = shell.image();
     let mut growth: BTreeMap<DiskLimit, u64> = BTreeMap::new();

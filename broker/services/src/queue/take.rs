@@ -118,7 +118,7 @@ impl Queue {
         services.metrics.traffic.count(&services.node, Direction::Out, volume);
     }
 
-    /// Returns what a take of so many records would read. Locks nothing.
+    /// Returns what a take of `max_records` records would read. Locks nothing.
     pub async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
         let view = self.serving()?.view;
         match self.ask(Action::Peek(view, max_records)).await? {

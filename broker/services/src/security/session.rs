@@ -50,11 +50,11 @@ pub struct Login {
 /// What a client has proven.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Proof {
-    /// That it knows the password of this credential.
+    /// The client knows the password of this SCRAM credential.
     Password { credential: ScramMechanism, since: u64 },
-    /// That it knows the password of a user in this node's settings.
+    /// The client knows the password of a user in this node's settings.
     Settings,
-    /// That an identity provider knows it.
+    /// An identity provider knows the client.
     Token(TokenHolder),
 }
 

@@ -34,7 +34,7 @@ struct Cgroup {
 pub(super) struct Charged {
     /// The resident heaps of all its processes, and its files in memory.
     pub(super) process_bytes: usize,
-    /// Its sockets and its other kernel memory. Only cgroup v2 reports this.
+    /// Memory of the cgroup's sockets, and its other kernel memory. Only cgroup v2 reports this.
     pub(super) kernel_bytes: Option<usize>,
 }
 

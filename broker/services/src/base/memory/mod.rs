@@ -34,7 +34,7 @@ static SET_FREE_PAGES: OnceLock<fn(FreePages)> = OnceLock::new();
 /// What the allocator does with pages that are no longer in use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FreePages {
-    /// It keeps them for ten seconds, or for as long as the node is idle. That is faster.
+    /// The allocator keeps free pages for ten seconds, or for as long as the node is idle. This is faster.
     Keep,
     /// The thread that frees them returns them to the kernel.
     Return,

@@ -68,7 +68,7 @@ pub fn reserve(bytes: usize) -> Result<Reservation, NoMemory> {
     try_reserve(bytes).ok_or_else(|| refuse(bytes))
 }
 
-/// The same, but it waits some time for other jobs to end.
+/// Reserves memory, waiting up to `wait` for other jobs to free it. Health reports a failure.
 pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation, NoMemory> {
     let deadline = Instant::now() + wait;
     while Instant::now() < deadline && bytes < current().limit_bytes {

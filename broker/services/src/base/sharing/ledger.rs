@@ -11,10 +11,11 @@ use crate::base::memory::Reservation;
 /// How long callers keep what they take of a pool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Hold {
-    /// It comes back soon, or can be taken back. One party may have all of it while no other waits.
+    /// Callers return their amount soon, or it can be reclaimed. One party may hold the whole pool while no other
+    /// waits.
     Brief,
-    /// It may stay away long, so some is left for the next caller. A party holds no more than it leaves free, and all members of a
-    /// subject no more than three times that. The last tenth is for first requests.
+    /// Callers may keep their amount for long, so some is left for the next caller. A party holds no more than it
+    /// leaves free, and all members of a subject no more than three times that. The last tenth is for first requests.
     Long,
 }
 

@@ -33,12 +33,12 @@ struct NamedPool {
 
 /// How the capacity of a pool follows the node's memory.
 pub enum Sizing {
-    /// It does not.
+    /// The capacity is constant.
     Fixed(usize),
     /// Memory that its holders are about to fill. All such pools share the free memory, each up to this size.
     Buffers { full_bytes: usize },
-    /// The same for requests and responses, whose clients are rejected if it runs out. In a container, it is limited only by the
-    /// free memory, and its callers take turns only while that is short.
+    /// Buffer memory for requests and responses, whose clients are rejected if it runs out. In a container, it is
+    /// limited only by the free memory, and its callers take turns only while that is short.
     Clients { full_bytes: usize },
     /// Memory that its holders can do without. It grows until memory is short, and keeps this size in any case.
     Cache { least_bytes: usize },

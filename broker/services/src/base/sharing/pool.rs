@@ -22,9 +22,9 @@ pub struct Pool {
 /// What the grants of a pool have to do with the node's memory.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Grants {
-    /// They count as used until their holders have filled them.
+    /// Whether granted bytes count as used memory until their holders have filled them.
     pub(super) reserve_memory: bool,
-    /// They ignore the capacity and the turns while there is plenty of memory.
+    /// Whether grants ignore the pool's capacity and the callers' turns while there is plenty of memory.
     pub(super) exceed_capacity: bool,
 }
 

@@ -59,7 +59,7 @@ pub struct RemoteCounts {
 /// Batches from the bucket.
 pub struct RemoteSlice {
     pub(crate) batches: BlockSlice,
-    /// Their block, if they are its last ones.
+    /// The block that holds the batches, if they include its last batch.
     finishes: Option<BlockKey>,
     /// The size of their block.
     block_bytes: u64,
