@@ -222,7 +222,7 @@ pub(super) async fn connect(
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Packets {
     Any,
-    /// They pass a network with a wrong MTU, so that the nodes can tell each other about it.
+    /// Packets are small enough to pass a network with a wrong MTU, so that the nodes can tell each other about it.
     Small,
 }
 

@@ -37,7 +37,7 @@ pub(super) const HANDSHAKE_BYTES: usize = 64 * 1024;
 /// Largest request before a client has logged in, and how many it may send: twice the longest login.
 pub(super) const LOGIN_REQUEST_BYTES: usize = 16 * 1024;
 pub(super) const LOGIN_REQUESTS: usize = 12;
-/// The same for tokens, which are longer than passwords: the largest token, with room for what is around it.
+/// Largest login request with a token, which is longer than a password: the largest token plus room for the rest.
 pub(super) const TOKEN_REQUEST_BYTES: usize = highwater_keystore::tokens::TOKEN_BYTES + LOGIN_REQUEST_BYTES;
 /// Requests with a token above this size that a node reads at the same time. Further ones wait.
 pub(super) const LARGE_TOKEN_BYTES: usize = 64 * 1024;
@@ -61,7 +61,7 @@ pub(super) const TLS_WRITE_BYTES: usize = 64 * 1024;
 pub(super) const LISTEN_BACKLOG: u32 = 1024;
 /// How long a clean stop waits for pending requests.
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
-/// A node that is cut off answers so many requests for leaders and coordinators in a row, and then closes the connection.
+/// Number of consecutive leader and coordinator lookups that an isolated node answers before it closes the connection.
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
 /// How long the greeting of a rejected client is read, so that its connection is not reset.
 pub(super) const CLOSE_TIME: Duration = Duration::from_secs(1);

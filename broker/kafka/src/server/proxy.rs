@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::handshake::Entrance;
 use super::limits::{FIRST_BYTE_TIME, PROXY_HEADER_BYTES};
 
-/// So many bytes tell a header from TLS, HTTP and Kafka's requests.
+/// Number of bytes needed to tell a PROXY header from TLS, HTTP and Kafka requests.
 pub const START_BYTES: usize = 6;
 const TEXT_START: &[u8; START_BYTES] = b"PROXY ";
 const BINARY_START: &[u8; START_BYTES] = b"\r\n\r\n\0\r";

@@ -15,7 +15,7 @@ use super::{capacity_warnings, owner_warnings};
 
 /// Most groups that the warnings of one kind name.
 const WARNED_GROUPS: usize = 20;
-/// The same for partitions.
+/// Maximum number of partitions that the warnings of one kind name.
 const WARNED_PARTITIONS: usize = 20;
 
 /// Returns all warnings of this node.

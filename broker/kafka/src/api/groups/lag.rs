@@ -24,7 +24,8 @@ impl Lags {
         Self::fetch_within(shell, positions, Vec::new(), LAG_WAIT).await
     }
 
-    /// The same with another time for the answers. It also asks the leaders of partitions that have no commit.
+    /// Asks other nodes about the positions that this node cannot measure, and asks the leaders of the `uncommitted`
+    /// partitions. Ignores nodes that do not answer within `wait`.
     pub async fn fetch_within(
         shell: &Shell,
         positions: Vec<Position<'_>>,

@@ -40,7 +40,7 @@ use crate::api::request::{Answer, RequestContext};
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 10;
-/// The same for TxnOffsetCommit.
+/// First version of `TxnOffsetCommit` with topic ids instead of names.
 const IN_TRANSACTION_BY_ID: i16 = 6;
 /// First version of TxnOffsetCommit in which the coordinator adds its partition to the transaction.
 const ADDS_PARTITION: i16 = 5;

@@ -181,7 +181,8 @@ impl RequestContext {
         }
     }
 
-    /// The same for an encoded response, some of whose bytes stay in files or in the cache of the bucket.
+    /// Corrects the memory reservation of an encoded response. `uncopied_bytes` do not count: they stay in files or in
+    /// the bucket's cache.
     pub(crate) fn recount_response(&self, response: &mut Response, uncopied_bytes: usize) {
         *self.response_memory.lock() = response.memory.take().map(|permit| *permit);
         self.count_response(response.len().saturating_sub(uncopied_bytes));
@@ -317,7 +318,8 @@ impl RequestContext {
         self.encode_version(body, self.version, slices)
     }
 
-    /// Same as [`Self::encode`], for a client that may not know the version of its own request.
+    /// Encodes a response in the given version, for a client that may not know the version of its own request. Panics
+    /// if that version cannot represent the body.
     pub(crate) fn encode_version<M: Message>(&self, body: &M, version: i16, slices: Vec<Slice>) -> Response {
         self.rights_checked.check(self.key, self.needs);
         let chunks = response(self.correlation_id, body, version)

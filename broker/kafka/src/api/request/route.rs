@@ -35,7 +35,7 @@ pub(crate) fn plain<R: Message>(
     Ok(handler(context, R::decode(&mut reader, context.version)?, actions))
 }
 
-/// Same as [`plain`], and reports the request's changes to the audit log.
+/// Decodes a request's body, handles it, and reports its changes to the audit log.
 pub(crate) fn audited<R: ChangeRequest + Send + 'static>(
     context: &RequestContext,
     mut reader: Reader,

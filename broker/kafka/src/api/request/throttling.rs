@@ -13,7 +13,7 @@ use super::{Answer, RequestContext};
 /// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the
 /// debt counts for the next request.
 const LONGEST_MUTE: Duration = BURST;
-/// The same for the processor time of requests, as in Kafka.
+/// The longest time for which one response mutes a connection that exceeds its request time quota, as in Kafka.
 const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
 
 /// Where a client stands with one of its quotas.

@@ -184,7 +184,7 @@ impl Connection {
         Ok(self.announced_length()?.filter(|length| self.read.len() >= LENGTH_BYTES + length))
     }
 
-    /// The same, even if only its beginning has arrived.
+    /// Returns the length of the first request in the buffer, even if only its length prefix has arrived.
     pub(super) fn announced_length(&self) -> Result<Option<usize>, CloseReason> {
         let Some(prefix) = self.read.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         if prefix.starts_with(&[0x16, 0x03]) {

@@ -24,9 +24,9 @@ use crate::api::request::rights::Rights;
 
 /// What becomes of the last batches of a log, if offsets without records may end it.
 pub(super) enum Ending {
-    /// They are sent, and a marker after them.
+    /// The last batches are sent, followed by a marker.
     Marker(Gap),
-    /// They lie before the requested offset, and only give their last record to a bridge.
+    /// The last batches lie before the requested offset, and only supply their last record for a bridge.
     Bridge(Gap),
 }
 

@@ -64,7 +64,7 @@ struct PartitionResult {
 /// Result of reading the due partitions once.
 #[derive(Default)]
 pub(super) struct FetchResult {
-    /// Those that do not rest now.
+    /// The results of the partitions that were read and do not rest until their replica reports a change.
     partitions: Vec<PartitionResult>,
     pub(super) bytes: usize,
     /// The part of `bytes` that is read only for bridges.
