@@ -29,7 +29,7 @@ enum ClusterState {
     Own,
     NoBackup,
     HalfRestored,
-    /// It has missed no backup so far, so it may be running.
+    /// The cluster has missed no backup so far, so it may be running.
     Recent,
     Stopped,
 }

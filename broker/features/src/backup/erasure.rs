@@ -19,7 +19,7 @@ use super::{Rejection, Restore, bucket_failed, is_copy_disabled};
 #[derive(Default)]
 struct Erasure {
     deleted: usize,
-    /// The number of those that are not old enough.
+    /// Number of manifests that are not old enough to be deleted.
     later: usize,
     /// The markers of the holds on the deleted ones, and of all other holds.
     ended: BTreeSet<Marker>,

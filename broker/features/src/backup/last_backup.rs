@@ -36,7 +36,8 @@ pub(super) struct LastBackupObject {
     pub(super) has_all_groups: bool,
 }
 
-/// It is in the folder of the first partition, and is deleted together with that.
+/// Returns the key of a topic's `last-backup` object. The object is in the folder of the first partition, and is
+/// deleted together with that folder.
 pub(super) fn last_backup_key(cluster_id: Uuid, topic_id: Uuid) -> String {
     format!("{}/last-backup", Folder { cluster_id, topic_id, partition: 0 }.key())
 }

@@ -48,7 +48,8 @@ impl Lineage {
         }
     }
 
-    /// The same for a state that was just gathered. The controller commits the name first, so any log that has it has that state.
+    /// Returns the backup name for a state that was just gathered. The controller commits the name first, so any log
+    /// that has the name also has that state.
     pub(super) async fn next_state_name(&mut self, shell: &Arc<Shell>) -> Result<BackupName, Rejection> {
         let name = self.next_name(shell);
         // Another leader would take the command, and then seem to have written this state itself.

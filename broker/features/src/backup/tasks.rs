@@ -117,7 +117,7 @@ pub(super) fn partitions_of(topic: &Topic) -> Vec<TaskReport> {
     topic.partitions.iter().map(|partition| TaskReport::new((topic.id, partition.index))).collect()
 }
 
-/// The same for all topics of users.
+/// Returns the partitions of all topics except internal ones, as a task takes them.
 pub(super) fn all_partitions(image: &Image) -> Vec<TaskReport> {
     let mut partitions = Vec::new();
     for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {

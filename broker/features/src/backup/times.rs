@@ -21,7 +21,7 @@ use super::tasks::Reports;
 #[derive(Clone, Default)]
 pub(super) struct Reaches(pub(super) BTreeMap<PartitionId, Reach>);
 
-/// One of those in the bucket. Fields may be added, but never changed or removed.
+/// How far the backup of one partition was, as stored in the bucket. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct SavedReach {
     #[prost(bytes = "vec", tag = "1")]

@@ -33,7 +33,7 @@ use super::{Rejection, bucket_failed, compute, groups, invalid};
 
 /// The pause after a backup is this many times as long as it took to gather the state.
 const PAUSE_FACTOR: u32 = 10;
-/// So many new producer ids count as a change of the state.
+/// Number of new producer ids that counts as a change of the state.
 const UNSAVED_PRODUCER_IDS: i64 = 1 << 24;
 
 /// The backups of one term in one bucket.

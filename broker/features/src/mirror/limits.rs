@@ -33,7 +33,7 @@ pub(super) const MIRROR_FILTER_BYTES: usize = 4 << 20;
 /// How often a mirror copies offsets, and everything else but records.
 pub(super) const MIRROR_OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) const MIRROR_STATE_INTERVAL: Duration = Duration::from_secs(10);
-/// That interval for each topic whose settings are read, or for each schema, and its limit.
+/// How much each topic whose settings are read, or each schema, adds to the interval between two passes of a mirror.
 pub(super) const MIRROR_ITEM_INTERVAL: Duration = Duration::from_millis(30);
 pub(super) const MIRROR_LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 /// How soon the controller's leader begins with that for a new mirror, and how soon it repeats a pass that failed.

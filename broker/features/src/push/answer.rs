@@ -48,11 +48,11 @@ pub(super) enum Answer {
 /// What a failed request is blamed on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Cause {
-    /// It may be the endpoint as well as a record.
+    /// Either the endpoint or a record may be at fault.
     Unknown,
     /// One of the records, says the endpoint.
     Record,
-    /// The same, and that record must not be sent again.
+    /// The endpoint blames one of the records, and that record must not be sent again.
     Rejected,
     /// The size of the body.
     Size,

@@ -66,7 +66,7 @@ pub(super) enum ReadRecord {
 }
 
 impl HeldQueue<'_> {
-    /// Waits for records, and locks at most so many. While it waits, it has no timer and little memory.
+    /// Waits for records, and locks at most `max_records`. While it waits, it has no timer and uses little memory.
     pub(super) async fn take(self, max_records: usize) -> Result<TakenRecords, QueueError> {
         loop {
             self.queue.wait().await?;

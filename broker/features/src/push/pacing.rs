@@ -30,7 +30,7 @@ pub(super) struct Pacing {
     /// Requests in a row whose records the endpoint has judged as bad, and the time of the last one.
     judged: u32,
     judged_at: i64,
-    /// Once there are too many of those: how many single records have failed since.
+    /// Number of single records that have failed since `judged` grew too large, or `None` before that.
     doubts: Option<u32>,
 }
 

@@ -83,7 +83,7 @@ struct TopicTasks {
 /// The versions for which an instruction was checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct CheckedVersions {
-    /// That of the subscription.
+    /// The revision of the subscription.
     revision: u64,
     security_epoch: u64,
     share_version: i16,

@@ -14,7 +14,8 @@ use highwater_services::shell::Shell;
 use crate::mirror::state::fetch_from_source;
 use crate::registry::{Reader, parsed, unless_stale};
 
-/// It asks the controller at most once, so it serves only records that were read before it was made.
+/// Finds the schemas of records. It asks the controller at most once, so it serves only records that were read before
+/// it was created.
 pub struct Finder {
     reader: Reader,
     context: String,

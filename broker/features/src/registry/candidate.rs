@@ -28,7 +28,8 @@ pub struct Submission {
     pub references: Vec<Reference>,
     /// JSON with sorted keys. It is empty if the client wants none, and `None` if it does not say.
     pub metadata: Option<String>,
-    /// The same.
+    /// The rule set as JSON with sorted keys. It is empty if the client wants none, and `None` if the client does not
+    /// say.
     pub rule_set: Option<String>,
     pub id: Option<i32>,
     pub version: Option<i32>,

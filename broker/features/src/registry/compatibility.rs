@@ -15,9 +15,9 @@ const BYTES_PER_STEP: usize = 4;
 /// The versions to compare with.
 #[derive(Clone, Copy, Debug)]
 pub enum Scope {
-    /// Those of a registration.
+    /// The versions that a registration checks: all if the compatibility level is transitive, otherwise the latest.
     Level,
-    /// This one, or else the latest.
+    /// The version with this number, or the latest for `None`.
     Version(Option<i32>),
 }
 

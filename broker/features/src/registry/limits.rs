@@ -8,5 +8,5 @@ pub(super) const REGISTRY_CATCH_UP: Duration = Duration::from_secs(2);
 pub(super) const LARGE_SCHEMA_BYTES: usize = 16 << 10;
 /// Records of a batch that validation sorts by their schemas at a time, so that it parses each of those once.
 pub(super) const SORTED_RECORDS: usize = 100_000;
-/// For a schema that leaves out its references, so many lists of its subject's newest versions are tried.
+/// For a schema that omits its references: how many reference lists of its subject's newest versions are tried.
 pub(super) const BORROWED_REFERENCES: usize = 10;

@@ -36,7 +36,7 @@ pub struct Reader {
 #[derive(Default)]
 struct HiddenVersions<'a> {
     all: HashSet<&'a VersionName>,
-    /// Those whose referrers have not been searched yet.
+    /// The hidden versions whose referrers have not been searched yet.
     to_follow: Vec<&'a VersionName>,
 }
 
@@ -52,7 +52,7 @@ impl Reader {
         self.party(&submission.subject, &submission.text, &submission.references)
     }
 
-    /// The same for a stored schema.
+    /// Returns the party as which the user takes turns for work on a stored schema.
     pub fn party_for_stored(&self, definition: &Definition) -> Party {
         self.party(&definition.guid, &definition.text, &definition.references)
     }

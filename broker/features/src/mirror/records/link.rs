@@ -90,7 +90,7 @@ pub(super) async fn run(
 struct SourceLink<'a> {
     shared: &'a Shared,
     connection: BrokerConnection,
-    /// Those that have got records last are at the end, so that none starves.
+    /// The partitions to copy. Those that received records most recently are at the end, so that none starves.
     partitions: Vec<Following>,
     session: FetchSession,
     appends: Appends,

@@ -34,11 +34,11 @@ pub(super) struct LedPartition {
 /// Why a partition goes back to its router.
 #[derive(Clone, Debug)]
 pub(super) enum CopyFailure {
-    /// It may pass.
+    /// The failure may be temporary.
     Retry(String),
     /// The source does not have the topic. A broker with old metadata says that, too.
     Gone(String),
-    /// It is final.
+    /// The failure is permanent.
     Stop(Stop),
 }
 

@@ -25,7 +25,7 @@ use crate::mirror::limits::{MIRROR_FAILED_BYTES, MIRROR_FETCHED_GROUPS, MIRROR_G
 pub(super) const POSITION_SUFFIX: &str = ".mirrored-position";
 /// The first version of OffsetFetch that takes several groups.
 const WITH_GROUPS: i16 = 8;
-/// Its last version that names topics.
+/// The last version of `OffsetFetch` that names topics.
 const WITH_NAMES: i16 = 9;
 /// The last version of DescribeShareGroupOffsets for which the source does not measure lag.
 const WITHOUT_LAG: i16 = 0;

@@ -16,7 +16,8 @@ use parking_lot::Mutex;
 
 use crate::mirror::source::Source;
 
-/// The other files of this folder add its methods. One that returns an error has ended the pass.
+/// One pass that copies state from a mirror's source. The other files of this folder add its methods. A method that
+/// returns an error has ended the pass.
 pub(super) struct Pass<'a> {
     pub(super) shell: &'a Arc<Shell>,
     pub(super) mirror: &'a Mirror,
