@@ -151,7 +151,7 @@ impl HttpExchange {
         *self.claim.lock() = Some(claim);
     }
 
-    /// The same for some time, for a request without a claim.
+    /// Keeps new connections from displacing this connection for `time`. Used for a request without a claim.
     pub(super) fn keep_open_for(&self, time: Duration) {
         self.activity.socket.yield_after(time);
     }

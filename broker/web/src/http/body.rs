@@ -131,7 +131,7 @@ struct Arrival {
     waited: Duration,
     /// When the caller last made enough progress.
     progress: Mark,
-    /// The same for the speed that it needs while other requests wait for its memory.
+    /// When the body last grew by `READ_BYTES`. This checks the minimum speed while other requests wait for its memory.
     large_progress: Mark,
 }
 

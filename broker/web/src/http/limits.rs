@@ -53,7 +53,7 @@ pub(super) const RENEWAL_PAUSE: Duration = Duration::from_secs(2);
 pub(super) const HTTP_SESSION_TIME: Duration = Duration::from_secs(12 * 60 * 60);
 /// Topics of one ticket, which has to fit into a URL.
 pub(super) const TICKET_TOPICS: usize = 100;
-/// Its size, with the groups of its user. A URL has at most 64 KiB.
+/// Maximum size of a ticket, including the groups of its user. A URL has at most 64 KiB.
 pub(super) const TICKET_BYTES: usize = 60 * 1024;
 /// Size and number of the records in one HTTP request or response.
 pub(super) const HTTP_BODY_BYTES: usize = 10 << 20;
