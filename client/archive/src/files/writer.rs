@@ -134,7 +134,7 @@ impl Writer {
         self.push_with_key(record, schema, None);
     }
 
-    /// The same, with the schema that the record's key names.
+    /// Adds a record like `push`, with the schema that the record's key names as `key_schema`.
     pub fn push_with_key(
         &mut self,
         record: &Record<'_>,

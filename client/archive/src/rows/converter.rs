@@ -28,7 +28,8 @@ pub(crate) struct Admission<'a> {
     pub key: Option<SourceIndex>,
 }
 
-/// It takes a record twice. [`Converter::admit`] makes room for it in the table's schema. [`Converter::append`] may come much later.
+/// Converts records to rows, in two steps. [`Converter::admit`] makes room for a record in the table's schema.
+/// [`Converter::append`] may come much later.
 pub(crate) struct Converter {
     columns: Columns,
     /// How often the columns have changed.

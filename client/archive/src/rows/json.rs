@@ -33,7 +33,7 @@ pub(crate) struct Token {
 #[derive(Clone, Copy)]
 pub(crate) struct Json<'a> {
     text: &'a str,
-    /// Its own, and then those within it.
+    /// The value's own token, followed by the tokens of the values within it.
     tokens: &'a [Token],
 }
 

@@ -34,7 +34,7 @@ pub(super) struct Names {
     /// Iceberg cannot tell a column `a.b` from the field `b` of a column `a`. These have each such `a`.
     nested: HashSet<String>,
     before_dots: HashSet<String>,
-    /// These are not made up for another field.
+    /// Reserved names, which are never generated for another field.
     kept_free: HashSet<String>,
 }
 

@@ -45,7 +45,7 @@ pub(crate) fn digits(text: &str) -> Option<(u32, u32)> {
     (before + after <= i64::from(DECIMAL_DIGITS)).then_some((before as u32, after as u32))
 }
 
-/// Also takes `1.0` and `1e3`.
+/// Parses a 64-bit integer. Accepts forms such as `1.0` and `1e3`, too.
 pub(super) fn long(text: &str) -> Option<i64> {
     text.parse().ok().or_else(|| decimal(text, 19, 0)?.try_into().ok())
 }

@@ -17,7 +17,7 @@ use super::record::TIMESTAMPS_MS;
 pub(super) const EPOCH: Date = Date::constant(1970, 1, 1);
 
 pub(super) enum Scalar<'a> {
-    /// Also a boolean, a date, or a time in microseconds.
+    /// An integer, a boolean, a date, or a time in microseconds.
     Integer(i64),
     Float(f64),
     Decimal(i128),

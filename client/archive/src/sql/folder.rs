@@ -19,7 +19,7 @@ pub struct Folder {
     files: usize,
     /// The rows of those files that have a `kafka_error`.
     misfits: u64,
-    /// Those of the table.
+    /// Number of the table's rows that have a `kafka_error`.
     table_misfits: u64,
     late_columns: Vec<DeclaredColumn>,
     /// If the values choose the columns.

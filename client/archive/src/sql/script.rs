@@ -45,7 +45,7 @@ pub struct Bucket {
     /// Counts the tables in S3 of one query.
     pub index: usize,
     pub name: String,
-    /// That of the table's files.
+    /// The key prefix of the table's files.
     pub prefix: String,
     pub region: String,
     pub endpoint: Option<String>,

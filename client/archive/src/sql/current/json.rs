@@ -33,7 +33,7 @@ struct ChangeEvent<'a> {
     row: Json<'a>,
     /// Connect's schemas of the row's columns.
     fields: Option<Json<'a>>,
-    /// That of a deletion may have only the key.
+    /// Whether `row` has all columns. The row of a deletion may have only the key.
     has_all_columns: bool,
     facts: EventFacts,
 }
