@@ -24,7 +24,7 @@ const NOTABLE: [&str; 5] =
 pub(crate) struct ClientProperties {
     pub(crate) of_file: Vec<(String, String)>,
     pub(crate) of_flags: Vec<(String, String)>,
-    /// Those of the file come first.
+    /// The properties for the schema registry. Those from the file come first.
     pub(crate) of_registry: Vec<RegistryProperty>,
 }
 

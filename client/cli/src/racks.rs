@@ -22,7 +22,8 @@ impl Racks {
         self.warn(moves.iter().map(|moving| (&moving.partition, &moving.from[..], &moving.to[..])));
     }
 
-    /// The same for partitions with their brokers before and after.
+    /// Warns on standard error if moves make partitions depend on one rack. Each move is a partition with its brokers
+    /// before and after.
     pub(crate) fn warn<'a>(&self, moves: impl IntoIterator<Item = (&'a TopicPartition, &'a [i32], &'a [i32])>) {
         let mut by_rack: BTreeMap<&str, Vec<&TopicPartition>> = BTreeMap::new();
         for (partition, from, to) in moves {

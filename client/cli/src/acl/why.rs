@@ -88,9 +88,9 @@ pub(super) struct Decision {
     acl: Option<Acl>,
     /// Why it applies, if it names a group.
     membership: Option<String>,
-    /// One that decides otherwise for some tokens.
+    /// An ACL that decides differently for some tokens.
     for_other_tokens: Option<Acl>,
-    /// One that decides otherwise for other addresses.
+    /// An ACL that decides differently for other client addresses.
     for_other_hosts: Option<Acl>,
     /// Whether no ACL names the resource, and the cluster allows everything on such resources.
     is_open_to_all: bool,

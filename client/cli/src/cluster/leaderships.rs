@@ -27,7 +27,7 @@ pub(super) enum Awaited {
 #[derive(Default, PartialEq, Eq, Debug)]
 struct Missing {
     partitions: usize,
-    /// Those of them whose preferred replica is still copying records.
+    /// Number of partitions whose preferred replica does not lead and is still copying records.
     catching_up: usize,
     nodes: BTreeSet<i32>,
 }

@@ -183,7 +183,7 @@ impl Input {
         RecordName { number: self.count, file: Arc::clone(&self.name) }
     }
 
-    /// The same, by its line or row if each is a record.
+    /// Names the last record for messages, by its line or row if each line or row is a record.
     pub(crate) fn line_name(&self) -> String {
         match self.layout {
             Layout::Lines { .. } => format!("line {} of {}", self.count, self.name),

@@ -13,7 +13,7 @@ use crate::output;
 
 /// Most subjects of a warning in text. JSON has all that the node names.
 const SHOWN_SUBJECTS: usize = 20;
-/// The same for the topics of a history.
+/// Maximum number of characters shown for the topic list of a history.
 const SHOWN_CHARACTERS: usize = 200;
 
 pub(crate) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {

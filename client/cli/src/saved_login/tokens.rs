@@ -41,7 +41,7 @@ pub(crate) struct SavedClient {
 /// How a person logs in.
 #[derive(Clone, Copy)]
 pub(crate) struct Flow {
-    /// Otherwise the browser is used only if the provider does not allow the device flow.
+    /// Whether to log in with the browser. If false, it is used only if the provider does not allow the device flow.
     pub(crate) needs_browser: bool,
     pub(crate) callback_port: u16,
 }

@@ -111,7 +111,7 @@ impl<'a> RegistryComparison<'a> {
         self.plan.mistakes.push(output::escaped(&format!("{}{subject}:{version}: {why}", place.unwrap_or_default())));
     }
 
-    /// Also ends the mode `IMPORT` where an interrupted run has left it.
+    /// Sets the wanted `READWRITE` modes, and ends the mode `IMPORT` where an interrupted run has left it.
     fn open_modes(&mut self) {
         let Contents { modes, schemas, .. } = &self.wanted.contents;
 

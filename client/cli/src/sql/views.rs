@@ -110,7 +110,7 @@ impl Views {
 enum Missing {
     Nothing,
     Oldest,
-    /// Those that compaction has removed after older ones of their keys were archived.
+    /// The records that compaction has removed after older records with the same keys were archived.
     Compacted,
 }
 

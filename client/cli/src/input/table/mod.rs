@@ -72,7 +72,8 @@ impl Plan {
         Self::new(open, options, true)
     }
 
-    /// Also returns the pipe, with all its bytes.
+    /// Makes a plan from the first bytes of a pipe. Returns the plan and a reader that still yields all bytes of the
+    /// pipe.
     pub(super) fn of_pipe(mut pipe: Box<dyn BufRead>, options: &CsvOptions) -> Result<(Self, Box<dyn BufRead>)> {
         let head = read_head(&mut pipe)?;
         if (head.len() as u64) < HEAD_BYTES {

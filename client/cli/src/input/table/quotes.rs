@@ -24,7 +24,7 @@ struct Checker {
     line: u64,
     row_bytes: usize,
     row_cells: usize,
-    /// Those at the start of a cell, which wait until it is clear that no quote follows.
+    /// Number of spaces at the start of a cell that are held back until it is clear that no quote follows.
     spaces: usize,
     is_after_cr: bool,
     is_after_separator: bool,
