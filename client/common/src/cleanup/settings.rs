@@ -26,7 +26,7 @@ const SOURCES: [&str; 5] = ["topic", "broker", "cluster", "startup", "default"];
 pub struct Cleanup {
     /// `None` if no age deletes records.
     pub retention_ms: Option<i64>,
-    /// The same for the size of a partition.
+    /// The size limit of a partition, or `None` if size deletes no records.
     pub retention_bytes: Option<i64>,
     /// Whether it is compacted.
     pub compacts: bool,

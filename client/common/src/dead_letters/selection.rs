@@ -12,7 +12,7 @@ pub enum Selection {
     Waiting,
     /// All that the topic has.
     All,
-    /// These, also if they were sent before.
+    /// The letters in these ranges, even if they were sent before.
     Chosen(Vec<DeadLetterRange>),
 }
 

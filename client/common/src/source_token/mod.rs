@@ -31,7 +31,7 @@ pub enum SourceToken {
     Oauth(Box<ClientCredentials>),
     /// They are signed with the credentials that this process has for AWS.
     Iam {
-        /// That of the source.
+        /// The AWS region of the source.
         region: String,
     },
 }

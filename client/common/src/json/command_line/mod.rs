@@ -90,7 +90,7 @@ pub fn write(record: &CliRecord, is_pretty: bool, out: &mut Vec<u8>) -> Result<(
     write_decoded(record, &Default::default(), is_pretty, out)
 }
 
-/// The same, with what became of key and value.
+/// Appends a record as a JSON object and a line feed. `decodings` has the results of decoding its key and value.
 pub fn write_decoded(
     record: &CliRecord,
     decodings: &[Decoding; 2],

@@ -76,7 +76,7 @@ impl InputObject {
         self.into_record_with(JsonParts::default())
     }
 
-    /// The same for a record that is to be encoded.
+    /// Converts the object to a record. The parts that `json` names stay JSON, to be encoded with a schema.
     pub fn into_record_with(self, json: JsonParts) -> Result<CliRecord, String> {
         if self.key_schema.is_some() && !json.key {
             return Err(not_encoded("key", "--key-schema"));

@@ -39,7 +39,8 @@ impl Encoders {
         self.encode_as(part, text, &Choices::default())
     }
 
-    /// The same for a record that names its own Protobuf message, or branches of Avro.
+    /// Returns the bytes to store for the text of a key or value. `own` has the Protobuf message or the Avro branches
+    /// that the record itself names.
     pub(super) fn encode_as(&mut self, part: Part, text: &str, own: &Choices) -> Result<Vec<u8>, String> {
         let Some(Encoder { id, schema, message }) = self.of(part) else { return Ok(text.into()) };
         if self.bytes > self.max_bytes {
