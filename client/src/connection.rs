@@ -44,7 +44,8 @@ use crate::tls::{self, Tls};
 const MAX_FRAME_BYTES: usize = 512 << 20;
 /// Memory for a response before its bytes arrive, while the peer may be anything.
 const READ_BYTES: usize = 64 << 10;
-/// The same once it has answered as a broker. A buffer that grows has to be copied.
+/// Memory for a response before its bytes arrive, once the peer has answered as a broker. It is large, because a buffer
+/// that grows has to be copied.
 const BROKER_READ_BYTES: usize = 64 << 20;
 /// How long to wait for one address of a host name before trying the next in parallel (RFC 8305).
 const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);

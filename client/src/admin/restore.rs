@@ -209,7 +209,7 @@ impl Admin {
         self.restore_with(restore, RestoreOptions::default(), dry_run).await
     }
 
-    /// The same as [`Admin::restore`], with options for a cluster or a topic.
+    /// Starts a restore like [`Admin::restore`], with options for a cluster or a topic.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};

@@ -16,7 +16,7 @@ pub enum RestoreOperation {
     Cancel = 4,
     /// Restore a cluster at a time, or from a history. An older release would ignore those fields.
     EarlierCluster = 5,
-    /// The same for one topic.
+    /// Restore one topic as of an earlier time, or from a history. An older release would ignore those fields.
     EarlierTopic = 6,
     /// Delete a left history.
     DeleteHistory = 7,
@@ -32,7 +32,7 @@ pub enum RestoreOperation {
     BackUpNow = 12,
     /// Compare the bucket with what the cluster believes it has.
     Verify = 13,
-    /// The same, and read all bytes.
+    /// Compare the bucket with what the cluster believes it has, and read all bytes.
     VerifyBytes = 14,
     /// Delete a topic without its last backup. DeleteTopics has no field for that.
     DeleteTopic = 15,

@@ -21,7 +21,8 @@ impl Throttle {
         }
     }
 
-    /// The same for a response that is not decoded yet. All but that to Produce begin with this field.
+    /// Notes the `throttle_time_ms` of a response that is not decoded yet. All responses except that to Produce begin
+    /// with this field.
     pub(crate) fn note_frame(&self, key: ApiKey, version: i16, frame: &[u8]) {
         let body = match (key.response_header_version(version), frame) {
             (0, [_, _, _, _, body @ ..]) | (1.., [_, _, _, _, 0, body @ ..]) => body,

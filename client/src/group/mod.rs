@@ -82,7 +82,8 @@ pub(crate) struct Group {
     /// Partitions that were taken away with records that were returned but not committed, and the offsets after them.
     /// Locked after the partitions.
     interrupted: Mutex<BTreeMap<TopicPartition, i64>>,
-    /// The same for `commit` and `close`, which report each loss once. Locked after the partitions.
+    /// Partitions that were taken away with returned but uncommitted records, for `commit` and `close`, which report
+    /// each loss once. Locked after the partitions.
     losses: Mutex<BTreeMap<TopicPartition, Loss>>,
     /// Locked during a commit: in parallel, an older commit could overwrite a newer one.
     commit_lock: Arc<tokio::sync::Mutex<()>>,

@@ -22,7 +22,7 @@ use crate::{Sasl, Tls};
 const MAX_ANSWER_BYTES: usize = 32 << 20;
 /// The pause before the first retry. Each further one is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
-/// Also the limit of `Retry-After`.
+/// The longest pause between retries, and the limit of `Retry-After`.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
 /// A rate limit counts the requests of at least this time.
 const RATE_WINDOW: Duration = Duration::from_secs(1);

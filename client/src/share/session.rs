@@ -77,7 +77,7 @@ struct InFlightRequest {
 pub(super) struct ShareRequest {
     connection: Option<Arc<Connection>>,
     body: Body,
-    /// Those of the session.
+    /// The partitions of the share session.
     partitions: Vec<PartitionId>,
     /// How long the broker may hold back the response.
     wait: Duration,

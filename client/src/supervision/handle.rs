@@ -25,7 +25,7 @@ pub struct WorkerStatus {
     pub lag: Option<u64>,
     /// The calls that are running, or pausing after a failure.
     pub running_calls: usize,
-    /// The one of them that started first.
+    /// The call that started first, among those that are running or pausing after a failure.
     pub oldest_call: Option<RunningCall>,
     /// Why the worker is not healthy.
     pub problem: Option<String>,
