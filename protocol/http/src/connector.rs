@@ -271,7 +271,8 @@ impl Write for Stream {
         written.map(|written| unless_closed(written, slices.iter().map(|slice| slice.len()).sum()))
     }
 
-    /// Otherwise each connection copies its bodies, and keeps a buffer as large as the largest.
+    /// Reports whether the inner stream has vectored writes. Without them, each connection copies its bodies, and keeps
+    /// a buffer as large as the largest.
     fn is_write_vectored(&self) -> bool {
         self.io.is_write_vectored()
     }

@@ -23,7 +23,7 @@ pub struct Proxy(Option<Arc<Routes>>);
 
 #[derive(PartialEq, Eq, Debug)]
 struct Routes {
-    /// Or what is wrong with its URL.
+    /// The proxy server, or what is wrong with its URL.
     server: Result<ServerUrl, String>,
     exceptions: Vec<Exception>,
 }
