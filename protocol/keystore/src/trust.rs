@@ -127,7 +127,7 @@ impl Trust {
         verify_tls12_signature(message, &readable(certificate), signature, &self.algorithms)
     }
 
-    /// The same for TLS 1.3.
+    /// Verifies that the other side of a TLS 1.3 handshake has the key of its certificate.
     pub fn verify_tls13_signature(
         &self,
         message: &[u8],
