@@ -20,7 +20,7 @@ pub enum Checks {
 pub enum Form {
     /// Equal for schemas that differ only in spaces, comments and spelling. Its text decides a schema's id and GUID.
     Stored,
-    /// Also equal for schemas that differ in an order that means nothing.
+    /// Equal for schemas that differ only in spaces, comments, spelling, or an order that has no meaning.
     Normalized,
     /// Protobuf: `Normalized`, and also equal wherever the entries of maps stand among nested messages, which clients change when
     /// they print a schema. It loses the positions of messages, so it is only compared, never stored. Others print `Normalized`.

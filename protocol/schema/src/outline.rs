@@ -9,7 +9,7 @@ pub enum Outline {
     /// A number may stand in quotes.
     Int,
     Long,
-    /// Also `"NaN"`, `"Infinity"` and `"-Infinity"`.
+    /// A floating-point number, or one of `"NaN"`, `"Infinity"` and `"-Infinity"`.
     Float,
     Double,
     Decimal {

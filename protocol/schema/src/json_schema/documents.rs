@@ -36,7 +36,7 @@ pub(super) struct Document<'a> {
     /// `None` for the schema itself.
     name: Option<&'a str>,
     pub text: &'a str,
-    /// The same for documents with the same text.
+    /// An id that documents with identical text share.
     text_id: usize,
     pub json: Json,
 }

@@ -70,7 +70,7 @@ pub(super) enum Kind {
         min: u64,
         max: Option<u64>,
     },
-    /// Also `$ref`.
+    /// The keyword `allOf`, or `$ref`.
     AllOf,
     AnyOf,
     OneOf,

@@ -18,7 +18,7 @@ const LOOK_AROUND: [(&str, &str); 4] =
 #[derive(Debug)]
 pub(super) struct Pattern {
     pub text: String,
-    /// Or why the pattern cannot be matched. Such a schema is still stored and compared.
+    /// The parsed pattern, or why it cannot be matched. A schema with such a pattern is still stored and compared.
     pub tree: Result<Hir, &'static str>,
 }
 

@@ -138,7 +138,7 @@ fn whole_part(number: &Number) -> i128 {
     number.as_i128().unwrap_or_else(|| float(number) as i128)
 }
 
-/// Also tells integers apart that round to one float.
+/// Compares two JSON numbers. Distinguishes even integers that round to the same float.
 pub(super) fn order(first: &Number, other: &Number) -> Ordering {
     let rounded = float(first).partial_cmp(&float(other)).expect("JSON has no NaN");
     rounded.then_with(|| whole_part(first).cmp(&whole_part(other)))

@@ -349,7 +349,7 @@ fn bits(kind: Type, json: &Value) -> Option<u64> {
     })
 }
 
-/// Also reads `1.0` and `1e3`, as far as a double is exact.
+/// Parses an integer. Accepts forms such as `1.0` and `1e3`, too, as far as a double is exact.
 fn integer<T: TryFrom<i128>>(text: &str) -> Option<T> {
     if let Ok(value) = text.parse::<i128>() {
         return T::try_from(value).ok();

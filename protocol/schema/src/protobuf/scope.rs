@@ -10,7 +10,7 @@ use super::descriptor::{Field, Label, MAP_ENTRY, Message, Type, join};
 pub(super) enum Entries {
     /// At the indexes that entries have in the descriptor. No record names an entry, so they take these in the order of their fields.
     InPlace,
-    /// The same, and as `message` blocks if a nested message follows.
+    /// Like `InPlace`, but entries are printed as `message` blocks if a nested message follows.
     AsBlocks,
     /// Wherever their fields are.
     Anywhere,

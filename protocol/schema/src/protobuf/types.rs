@@ -295,7 +295,7 @@ impl FieldType {
         self.label == Some(Label::Required)
     }
 
-    /// That of one value.
+    /// Returns the wire type of a single value of this field.
     pub(super) fn wire_type(&self) -> u8 {
         match self.kind {
             Type::Double | Type::Fixed64 | Type::Sfixed64 => wire::FIXED64,

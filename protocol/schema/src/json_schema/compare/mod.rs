@@ -22,11 +22,12 @@ enum Mode {
     Exact,
     /// A property with a default may become required.
     Strict,
-    /// Also, properties may come and go, and the branches of `oneOf` may overlap.
+    /// A property with a default may become required, properties may come and go, and the branches of `oneOf` may
+    /// overlap.
     Lenient,
 }
 
-/// That the reader accepts all values of the writer.
+/// The claim that the reader's schema accepts all values of the writer's schema.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Claim<'a> {
     writer: Writer<'a>,
