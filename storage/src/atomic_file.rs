@@ -26,7 +26,7 @@ pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<
     write_parts(disk, dir, name, &[content])
 }
 
-/// The same for content in several parts, which it does not copy.
+/// Replaces `dir/name` by the concatenation of `parts`, without copying them. Durable on return.
 pub(crate) fn write_parts(disk: &dyn Disk, dir: &Path, name: &str, parts: &[&[u8]]) -> Result<(), StorageError> {
     let temporary = dir.join(format!("{name}{TEMPORARY}"));
     match disk.remove_file(&temporary) {
@@ -73,7 +73,7 @@ fn sync_content(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
     file.sync_data().context("sync", path)
 }
 
-/// Creates such a file, which must not exist yet. Does not sync it.
+/// Creates a file in the format of an atomic file. The path must not exist yet. Does not sync the file.
 pub(crate) fn create(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<Arc<dyn DiskFile>, StorageError> {
     let file = disk.open(path, OpenMode::CreateNew).context("create", path)?;
     write_content(file.as_ref(), path, &[content])?;

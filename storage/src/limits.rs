@@ -34,41 +34,48 @@ pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;
 pub const RESERVE_ROUND_BYTES: u64 = 32 << 10;
 /// Producers count as silent until they have appended this many bytes. A few small records do not end the silence.
 pub const SILENCE_BYTES: u64 = 32 << 10;
-/// How long a flush may take under a flood, but at least so many delays of the disk. Syncs cost about three of them.
+/// How long a flush may take under saturating writes, unless `FLUSH_DELAYS` times the disk's latency is longer. Syncs
+/// cost about three times the latency.
 pub const FLUSH_TIME: Duration = Duration::from_millis(50);
 /// See [`FLUSH_TIME`].
 pub const FLUSH_DELAYS: u32 = 16;
-/// The same at most, beyond its wait behind background work. Otherwise a full flush of a degraded disk would count as stuck.
+/// Upper limit of the time that a flush may take, not counting its wait behind background work. Without the limit, a
+/// full flush of a degraded disk would count as stuck.
 pub const LONGEST_FLUSH_TIME: Duration = Duration::from_secs(1);
-/// How long a flush may wait behind background work, but at least so many delays. Each of two pieces costs one.
+/// How long a flush may wait behind background work, unless `WINDOW_DELAYS` times the disk's latency is longer. Each of
+/// the two pieces of background work costs the latency once.
 pub const WINDOW_TIME: Duration = Duration::from_millis(10);
 /// See [`WINDOW_TIME`].
 pub const WINDOW_DELAYS: u32 = 4;
-/// A disk's delay is measured again after this time, but at least after so many delays, because that can cost two.
+/// Time after which a disk's latency is measured again, unless `MEMORY_DELAYS` times the latency is longer. A
+/// measurement can cost twice the latency.
 pub const DISK_MEMORY: Duration = Duration::from_secs(1);
 /// See [`DISK_MEMORY`].
 pub const MEMORY_DELAYS: u32 = 32;
-/// Its rate is measured over the time of so many flushes of a flood.
+/// A disk's throughput is measured over the duration of this many flushes under saturating writes.
 pub const RATE_FLUSHES: u32 = 4;
 /// The least bytes of background work that may be at the device at a time.
 pub const LEAST_WINDOW_BYTES: u64 = 256 << 10;
-/// The most of them.
+/// Upper limit of the bytes of background work that may be at the device at a time.
 pub const LARGEST_WINDOW_BYTES: u64 = 64 << 20;
 /// A shorter read or write costs as much as this. Write-back leaves logs with fewer dirty bytes to their next sync.
 pub const OPERATION_BYTES: u64 = 32 << 10;
-/// It also leaves those with less than this part of a piece. On a fast disk, short writes only cost processor time.
+/// Write-back skips logs whose dirty bytes are less than a piece divided by this number. On a fast disk, short writes
+/// only cost processor time.
 pub const RANGES_PER_PIECE: u64 = 16;
-/// Write-back looks at all logs again after one piece for so many dirty ones.
+/// Write-back writes one piece per this many dirty logs before it lists and sorts the logs again.
 pub const SORTED_LOGS_PER_PIECE: usize = 64;
 /// A read from the device fetches at least so many bytes, because the next ones are usually wanted too.
 pub const LEAST_COLD_READ_BYTES: usize = 128 << 10;
-/// On a disk with a long delay, it fetches up to this: what a consumer usually asks of one partition.
+/// On a disk with high latency, a read from the device fetches up to this many bytes: what a consumer usually asks of
+/// one partition.
 pub const WIDEST_COLD_READ_BYTES: u64 = 1 << 20;
 /// Write-back begins above so many pieces of dirty bytes. The kernel may write those at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
-/// With so many more, write-back lags: low-priority work is throttled, and so are producers that saturate the disk.
+/// Write-back lags once the dirty bytes exceed `DIRTY_PIECES` by this many pieces. Low-priority work is then throttled,
+/// and so are producers that saturate the disk.
 pub const LAGGING_PIECES: u64 = 8;
-/// At the limit of unsynced bytes, a piece of write-back is as large as so many others.
+/// At the limit of unsynced bytes, a piece of write-back is this many times as large as a normal piece.
 pub const URGENT_PIECES: u64 = 4;
 /// How often a log that keeps growing is written back before its sync takes the rest.
 pub const WRITE_BACK_PASSES: usize = 8;
@@ -78,7 +85,7 @@ pub const PARALLEL_SYNC_LOGS: usize = 64;
 pub const LOGS_CREATED_TOGETHER: usize = 512;
 /// How many idle logs to sync in one round of maintenance. Each sync costs a flush of the device.
 pub const IDLE_SYNCS: usize = 16;
-/// The same when most of the allowed segment files are open.
+/// How many idle logs to sync in one round of maintenance when most of the allowed segment files are open.
 pub const CROWDED_SYNCS: usize = 128;
 /// How many idle logs without new records are marked for a sync at a time.
 pub const IDLE_SYNCS_WITHOUT_RECORDS: usize = 128;
@@ -91,7 +98,7 @@ pub const RECENT_INDEX_ITEMS: usize = 16 * 1024;
 pub const UNCOUNTED_ROW_BYTES: usize = 192;
 /// The memory of a sealed segment that is not loaded.
 pub const LISTED_SEGMENT_BYTES: usize = 128;
-/// The further memory of a loaded one, with its open file and its mapped index in the kernel.
+/// The additional memory of a loaded segment, including its open file and its mapped index in the kernel.
 pub const LOADED_SEGMENT_BYTES: usize = 4 << 10;
 /// How many index files may be mapped, unless that is more than a quarter of `vm.max_map_count`.
 pub const INDEX_MAPS: usize = 16 * 1024;

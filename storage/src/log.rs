@@ -45,9 +45,9 @@ pub enum Batches {
 /// How reliable the highest timestamp in the header of a batch is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HeaderTimestamps {
-    /// A leader has compared it with the records.
+    /// A leader has compared the header's timestamp with the records.
     Checked,
-    /// It may be only the producer's word, so the log reads the records.
+    /// The header's timestamp may be only the producer's claim, so the log reads the records.
     Claimed,
 }
 
@@ -456,7 +456,7 @@ impl LogHandle {
         bytes
     }
 
-    /// The segments with such bytes, oldest first.
+    /// Returns the segments that have dirty bytes, oldest first.
     pub(crate) fn dirty_segments(&self) -> Vec<Arc<Segment>> {
         if self.is_poisoned() {
             return Vec::new();

@@ -41,7 +41,7 @@ pub struct LogReader(Arc<SharedLog>);
 pub enum Isolation {
     /// Nothing.
     ReadUncommitted,
-    /// Which of the transactions in what it reads were aborted.
+    /// The reader needs to know which transactions among the returned batches were aborted.
     ReadCommitted,
 }
 
@@ -487,7 +487,7 @@ fn max_timestamp_in_batch(
     max_timestamp_among(&whole_batch(segment, position, batch)?, from, below)
 }
 
-/// Same, for a batch in memory.
+/// Returns the highest timestamp among the batch's records with offsets in `from..below`.
 pub(crate) fn max_timestamp_among(batch: &Batch, from: Offset, below: Offset) -> Result<Option<i64>, StorageError> {
     let mut newest = None;
     let read = outlines(batch, INFLATED_BYTES, |record| {
@@ -572,7 +572,7 @@ fn first_record(
     first_record_in(&whole_batch(segment, position, batch)?, at_or_after, from)
 }
 
-/// Same, for a batch in memory.
+/// Returns the batch's first record whose timestamp is at least `at_or_after` and whose offset is at least `from`.
 pub(crate) fn first_record_in(
     batch: &Batch,
     at_or_after: Timestamp,
@@ -593,7 +593,8 @@ pub(crate) fn first_record_in(
     Ok(found)
 }
 
-/// Same, by the header alone.
+/// Treats a batch as one record with the header's timestamp, and returns that record if the timestamp is at least
+/// `at_or_after`. The returned offset is at least `from`.
 fn claimed_record(batch: &BatchHeader, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
     let offset = Offset(batch.base_offset.max(from.0));
     let timestamp = Timestamp(batch.claimed_timestamp());

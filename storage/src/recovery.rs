@@ -31,7 +31,7 @@ use crate::snapshots;
 /// A log that was opened.
 pub(crate) struct RecoveredLog {
     pub(crate) log: Log,
-    /// What the journal has to say about it once it is durable.
+    /// The state that the journal must record for the log once the log is durable.
     pub(crate) state: LogState,
     pub(crate) damage: Option<Damage>,
     /// The end of what was durable before.

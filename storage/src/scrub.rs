@@ -16,7 +16,7 @@ use crate::segment_list::ListedSegment;
 
 /// The cost of looking at a log, in bytes. Without it, one call would look at thousands of empty logs.
 const EMPTY_LOG_COST: u64 = 4096;
-/// The same for opening a segment and checking its index.
+/// The cost of opening a segment and checking its index, in bytes of the scrub's budget.
 const SEGMENT_COST: u64 = 256 << 10;
 
 /// The progress of a pass over all logs.

@@ -64,7 +64,8 @@ pub(crate) struct SharedLog {
     pub(crate) has_new_names: AtomicBool,
     /// Unsynced bytes of all logs in the data directory.
     unsynced: Arc<AtomicU64>,
-    /// This log's part of them. It lacks the bytes that a start found in a damaged log, which are never marked as synced.
+    /// This log's share of the data directory's unsynced bytes. It excludes the bytes that a start found in a damaged
+    /// log, which are never marked as synced.
     counted: AtomicU64,
     /// Its dirty bytes when they were last counted, and all that was appended since.
     pub(crate) dirty_estimate: AtomicU64,

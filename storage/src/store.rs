@@ -539,7 +539,8 @@ impl Store {
         has_too_many_files || self.unsynced_bytes() > self.options.unsynced_limit_bytes
     }
 
-    /// Whether one of those limits is near, so that callers should keep the rest for producers of few records.
+    /// Whether the unsynced bytes or the journal files that wait for checkpoints are near their limit. Callers should
+    /// then reserve the remaining room for low-rate producers.
     pub fn nears_unsynced_limit(&self) -> bool {
         let limit = self.options.unsynced_limit_bytes;
         self.full_journal_files.load(Ordering::Relaxed) >= FULL_JOURNAL_FILES

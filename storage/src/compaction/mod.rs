@@ -100,9 +100,9 @@ pub struct Dirtiness {
 pub struct CompactionResult {
     /// How many segments were rewritten.
     pub segments: usize,
-    /// Their size before.
+    /// The size of the rewritten segments before the pass.
     pub bytes_before: u64,
-    /// Their size after.
+    /// The size of the rewritten segments after the pass.
     pub bytes_after: u64,
     /// Whether no progress is possible, because more keys than fit into the map claim the same offset.
     pub is_stuck: bool,

@@ -32,7 +32,8 @@ impl LogHandle {
         Ok(has_any)
     }
 
-    /// Rewrites that segment without them, if compaction could rewrite it. No compaction of this log may run meanwhile.
+    /// Rewrites the segment that contains `log_start` without the records below that offset, if the segment is eligible
+    /// for compaction. No compaction of this log may run meanwhile.
     pub fn erase_trimmed(
         &self,
         log_start: Offset,

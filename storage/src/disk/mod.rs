@@ -98,7 +98,7 @@ pub const WHOLE_FILE: Range<u64> = 0..u64::MAX;
 pub enum WriteBack {
     /// Hands the changed pages to the device.
     Start,
-    /// Waits until the device has taken them.
+    /// Waits until the device has taken the changed pages.
     Wait,
 }
 

@@ -52,7 +52,7 @@ impl DirectoryLock {
         Self::take_as(dir, "data directory")
     }
 
-    /// The same for a directory that errors call `what`.
+    /// Locks a directory, and creates it if needed. Error messages call the directory `what`.
     pub fn take_as(dir: &Path, what: &str) -> io::Result<Self> {
         if dir.exists() && !dir.is_dir() {
             return Err(io::Error::other(format!("the {what} {} is not a directory", dir.display())));

@@ -68,7 +68,7 @@ pub(crate) struct Summary {
 pub(crate) struct IndexTimestamps {
     /// The number of bytes whose records were read.
     pub(crate) read_to: u64,
-    /// The highest timestamp in them.
+    /// The highest timestamp among the records that were read.
     pub(crate) max: i64,
     /// The highest timestamp that later headers claim.
     pub(crate) max_claimed: i64,
@@ -196,7 +196,8 @@ impl IndexFile {
         self.visit(&self.internal, before.map_or(0, |(place, _)| place + 1), visit)
     }
 
-    /// The same for the aborted transactions whose markers are at or after an offset.
+    /// Visits the aborted transactions whose markers are at or after `from`, until `visit` returns `false`. Returns
+    /// whether the visit reached the end.
     pub(crate) fn visit_aborted(
         &self,
         from: Offset,

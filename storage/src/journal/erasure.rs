@@ -19,7 +19,7 @@ use crate::limits::ERASED_PIECE_BYTES;
 pub(super) struct EntryBytes {
     /// None is before this position.
     start: u64,
-    /// The end of those that no erasure has marked; 0 without any.
+    /// The end of the entries that no erasure has marked yet; 0 if there are none.
     unmarked_end: u64,
     /// What is still to be overwritten.
     marked: Range<u64>,
@@ -34,7 +34,7 @@ pub(crate) enum ErasureStep {
 }
 
 impl EntryBytes {
-    /// For a file of an earlier process.
+    /// Assumes entries anywhere in the first `length` bytes, as in a file that an earlier process wrote.
     pub(super) fn anywhere(length: u64) -> Self {
         Self { unmarked_end: length, ..Self::default() }
     }

@@ -24,7 +24,7 @@ struct Span {
     file: Arc<OpenFile>,
     position: u64,
     length: u32,
-    /// Of these bytes when the CRC of their record was checked.
+    /// The CRC of the span's bytes at the time when the CRC of their record was checked.
     crc: u32,
     truncations: u64,
     /// The last appended index; 0 for a truncation.

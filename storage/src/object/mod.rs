@@ -20,10 +20,10 @@ pub use self::writer::{ObjectSummary, ObjectWriter};
 /// Why the bytes that a bucket has returned cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ObjectError {
-    /// They are not the bytes that were written.
+    /// The bucket returned other bytes than those that were written.
     #[error("{0} has a wrong length or CRC")]
     Damaged(&'static str),
-    /// A newer release wrote them.
+    /// A newer release wrote the object.
     #[error("it has format version {0}, which only a newer release can read")]
     NewerFormat(u8),
 }

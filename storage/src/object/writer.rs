@@ -36,7 +36,7 @@ pub struct ObjectSummary {
     pub newest: Timestamp,
     /// The length of its blocks.
     pub block_bytes: u64,
-    /// What follows them.
+    /// The encoded trailer, which follows the blocks.
     pub trailer: Bytes,
     /// The CRC of the trailer, which covers those of the blocks.
     pub crc: u32,

@@ -12,7 +12,7 @@ use crate::limits::{
 pub struct DiskEstimate {
     /// The time of a small flush that has the disk to itself.
     pub delay: Duration,
-    /// The bytes that it has lately read and written in a second. It may be able to do more.
+    /// The bytes per second that the disk has recently read and written. Its capacity may be higher.
     pub rate: u64,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct DiskMeter {
     /// When the running measurement of the rate began, and the bytes that were done since.
     began: Duration,
     bytes: u64,
-    /// For how much of that time the disk has had work.
+    /// How long the disk has been busy during the running measurement.
     busy: Duration,
     last_ended: Duration,
 }

@@ -21,9 +21,9 @@ const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 /// What a flush has spent its time on.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FlushTime {
-    /// It waited for the disk.
+    /// The time spent waiting for the disk.
     pub disk: Duration,
-    /// It ran, or waited for a processor.
+    /// The time spent running, or waiting for a processor.
     pub processor: Duration,
 }
 
@@ -38,7 +38,7 @@ pub struct FlushObservation {
     pub synced: SyncedBytes,
     /// How long it took.
     pub time: FlushTime,
-    /// For how long next to nothing had been appended at its end.
+    /// How long producers had been nearly idle when the flush ended.
     pub silence: Duration,
     /// The bytes that waited for the next flush at its end.
     pub waiting_bytes: usize,
@@ -47,9 +47,9 @@ pub struct FlushObservation {
 /// The bytes that the syncs of a flush write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SyncedBytes {
-    /// Those of its own entries.
+    /// The synced bytes that belong to the flush's own entries.
     pub new: usize,
-    /// Those that earlier flushes have journalled.
+    /// The synced bytes that earlier flushes have journalled.
     pub backlog: u64,
     /// The number of logs that they are in.
     pub logs: usize,
@@ -71,11 +71,12 @@ pub struct FlushPlan {
 /// How a flush makes the entries of one log durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LogPlan {
-    /// It copies them into the journal.
+    /// The flush copies the entries into the journal.
     Journal,
-    /// It syncs the segments.
+    /// The flush syncs the log's segments.
     Sync,
-    /// It copies them into the journal, and the log is synced in the background soon. Later flushes can then sync it.
+    /// The flush copies the entries into the journal, and the log is soon synced in the background. Later flushes can
+    /// then sync the log.
     JournalAndSyncSoon,
 }
 
@@ -142,7 +143,7 @@ impl DiskPolicy {
         self.meter.is_delay_outdated(now)
     }
 
-    /// Notes the time of such a flush, which had the disk to itself.
+    /// Records the disk's latency: the duration of an empty or small flush that had the disk to itself.
     pub fn record_delay(&mut self, took: Duration, now: Duration) {
         self.meter.record_delay(took, now);
     }
@@ -210,7 +211,7 @@ impl FlushTime {
 }
 
 impl FlushObservation {
-    /// Whether it is one write, to whose time its bytes add next to nothing.
+    /// Whether the flush was a single write, so small that its size hardly affects its duration.
     fn is_small(&self) -> bool {
         (1..=OPERATION_BYTES).contains(&(self.bytes as u64)) && self.synced.new == 0
     }

@@ -10,7 +10,8 @@ const TIME_PER_LOG: Duration = Duration::from_micros(750);
 const MOST_COUNTED_LOGS: usize = 100;
 const LEAST_BYTES: u64 = 256 << 10;
 const FIRST_BYTES: u64 = 1 << 20;
-/// Two such flushes leave room for small producers, below the limit at which all wait.
+/// Upper limit of the flush size. Two flushes of this size still leave room for low-rate producers below
+/// `UNFLUSHED_BYTES`, where all producers wait.
 pub(super) const LARGEST_FLUSH_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 
 #[derive(Debug)]

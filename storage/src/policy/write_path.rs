@@ -11,7 +11,7 @@ use crate::limits::RATE_FLUSHES;
 
 /// The disk becomes saturated if producers have waited for it for this share of a period.
 const SATURATED_FROM: f64 = 0.5;
-/// It stays so down to this share, as hysteresis.
+/// A saturated disk stays saturated while producers wait for at least this share of a period (hysteresis).
 const SATURATED_UNTIL: f64 = 0.25;
 /// The weight of the newest period in the moving average of the throughput.
 const NEWEST_WEIGHT: f64 = 0.25;
@@ -22,15 +22,16 @@ const CHANGE_RATIO: f64 = 1.25;
 
 /// The saturated time between two switches, unless a trial fails.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(8);
-/// The same for syncs that keep the disk busy at a steady rate. The journal could hardly be faster, and a trial costs the most.
+/// The saturated time between two switches of the write path while syncs keep the disk busy at a steady rate. The
+/// journal could hardly be faster then, and a trial costs the most.
 const RARE_TRIAL_INTERVAL: Duration = Duration::from_secs(32);
 
 /// How a flush makes entries durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WritePath {
-    /// It copies them into the journal.
+    /// The flush copies the entries into the journal.
     Journal,
-    /// It syncs their segments.
+    /// The flush syncs the segments that hold the entries.
     Sync,
 }
 
@@ -43,7 +44,7 @@ pub(super) struct PathChoice {
     path: WritePath,
     /// The moving average of its throughput, in bytes per second.
     throughput: f64,
-    /// The same for the other path, when that was last used.
+    /// The average throughput of the other write path when it was last used, in bytes per second.
     other_throughput: f64,
     has_tried_journal: bool,
     stint: Stint,

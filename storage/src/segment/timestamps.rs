@@ -84,7 +84,7 @@ impl SegmentTimestamps {
         Self { read_to: start, max: None, max_claimed: None, first: None, truncations: 0, is_only_claimed: false }
     }
 
-    /// As an index file has it. If records are still unread, its rows tell where to continue.
+    /// Loads the timestamps from an index file. If records are still unread, the file's rows tell where to continue.
     pub(super) fn indexed(file: &IndexFile, start: Cursor, end: Cursor) -> Result<Self, StorageError> {
         let times = file.summary.timestamps;
         let claimed = stored_timestamp(times.max_claimed);
@@ -112,7 +112,7 @@ impl SegmentTimestamps {
         })
     }
 
-    /// Of a segment whose records were all read. `max` is `i64::MIN` if it has none.
+    /// Returns the timestamps of a segment whose records were all read. `max` is `i64::MIN` if the segment has none.
     pub(super) fn all_read(end: Cursor, max: i64) -> Self {
         let max = stored_timestamp(max);
         Self { max, first: max.filter(|first| *first >= 0), ..Self::new(end) }

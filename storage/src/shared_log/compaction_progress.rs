@@ -25,13 +25,13 @@ pub(crate) struct Progress {
 /// What the last pass of this process has left to do.
 #[derive(Clone, Copy)]
 pub(crate) struct LastPass {
-    /// The offset after the segments that it could use.
+    /// The offset after the segments that the pass could use.
     pub(crate) end: Offset,
     /// The least room that one of the segments needs which it skipped.
     pub(crate) needed_bytes: Option<u64>,
     /// When the first of the tombstones that it kept may be removed; `i64::MAX` without any.
     pub(crate) next_horizon: i64,
-    /// The offset at which it has left a tombstone alone, if there is one. That does not count for `next_horizon`.
+    /// The offset of a tombstone that the pass left alone, if any. That tombstone does not count for `next_horizon`.
     pub(crate) kept_offset: Option<Offset>,
 }
 

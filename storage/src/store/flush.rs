@@ -13,7 +13,7 @@ use crate::log::LogHandle;
 /// How the entries of a log become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Route {
-    /// The record holds a copy of them.
+    /// The journal record holds a copy of the entries.
     Journal,
     /// The segments are synced, at the same time as the record if that is safe.
     Segments,

@@ -66,7 +66,7 @@ impl<'a> UnsyncedChanges<'a> {
         self.changes.iter().fold(1, |ways, change| ways.saturating_mul(change.max_answer() as u64 + 1))
     }
 
-    /// Returns one of these results by its number.
+    /// Returns one possible state of the disk after a power cut, selected by a number below `outcomes()`.
     pub(super) fn nth(&self, number: u64) -> DiskState {
         let mut left = number;
         let answers = self.changes.iter().map(|change| {
