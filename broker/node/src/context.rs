@@ -60,7 +60,7 @@ pub(crate) struct NodeContext {
     pub(crate) snapshots: Mutex<BTreeMap<LogId, Vec<Snapshot>>>,
     /// The bytes by which partitions have grown since their start points.
     pub(crate) growth: Mutex<BTreeMap<PartitionId, usize>>,
-    /// Partitions report that in steps of at least so many bytes.
+    /// Partitions report their growth since their start points in steps of at least this many bytes.
     pub(crate) growth_step_bytes: usize,
     /// Seed of the random election timeouts.
     pub(crate) election_seed: u64,

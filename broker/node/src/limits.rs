@@ -8,7 +8,8 @@ pub const HANGING_CHECK_MS: u64 = 15_000;
 /// How often a leader reports the end of a promoted partition, until the image has it.
 pub const PROMOTION_RETRY_MS: u64 = 500;
 
-/// The thread that appends so many bytes computes their checksum for the journal. For fewer, combining it costs the flusher as much.
+/// From this size of an append on, the appending thread computes the checksum for the journal. For fewer bytes,
+/// combining checksums costs the flusher as much as computing them.
 pub const EARLY_CRC_BYTES: usize = 2048;
 
 /// A replica whose lock is not free within this time counts as blocked.
@@ -33,13 +34,13 @@ pub const RAFT_COMMITTED_BYTES: u64 = 1024 * 1024;
 /// The bytes of entries that may always be on their way to a node.
 pub const LEAST_PEER_WINDOW_BYTES: u64 = 512 << 10;
 
-/// The most of them. This fills a link of 10 Gbit/s with a round trip of 50 ms.
+/// Upper limit of the bytes of entries in flight to a node. This fills a link of 10 Gbit/s with a round trip of 50 ms.
 pub const LARGEST_PEER_WINDOW_BYTES: u64 = 64 << 20;
 
 /// A window grows by what was confirmed in a round trip and so many ticks, or in two full flushes if those take longer.
 pub const PEER_WINDOW_TICKS: usize = 6;
 
-/// A longer round trip counts as this one.
+/// Upper limit of the round trip time, in ticks, that counts for the size of a replication window.
 pub const LONGEST_ROUND_TRIP_TICKS: usize = 20;
 
 /// Most reads for one follower under a replica's lock. Their confirmations lead to the next ones.
@@ -60,7 +61,7 @@ pub const CONSUMER_TICKS: u32 = 100;
 /// The size of a test of a link: more than a jumbo frame.
 pub const LINK_TEST_BYTES: usize = 10_000;
 
-/// Least ticks between two such tests.
+/// Minimum number of ticks between two tests of a link.
 pub const LINK_TEST_TICKS: u32 = 10;
 
 /// The largest test by which a node shows what its links can do.
@@ -78,13 +79,14 @@ pub const BROKEN_LINK_TICKS: u32 = 80;
 /// Most connections for records to a node.
 pub const APPEND_LANES: usize = 8;
 
-/// Nodes are compared by their work of so many ticks.
+/// Number of recent ticks over which the throughput and latency of nodes are compared.
 pub const PACE_TICKS: usize = 30;
 
 /// A disk counts as slow for this long after the last comparison that showed it.
 pub const SLOW_DISK_NAMED_MS: u64 = 5000;
 
-/// The same for links, which may be compared only once for each test.
+/// A node's links count as slow for this long after the last comparison that showed it. Links may be compared only once
+/// per link test.
 pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_TEST_TICKS as u64 * RAFT_TICK_MS;
 
 /// A node reports for this long that it has lacked the memory for a message. The sender repeats it in much less time.
@@ -93,10 +95,11 @@ pub const MISSING_MEMORY_NAMED_MS: u64 = 15_000;
 /// A slow disk counts as stuck once it has blocked a leader at so many runs of the periodic tasks.
 pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;
 
-/// A node that was set aside for the first time leads again after it has been well for this long.
+/// A node that was demoted for the first time leads again after it has been healthy for this long.
 pub const FIRST_SET_ASIDE_MS: u64 = 15_000;
 
-/// The same after many repeats. They are forgotten once it has led for this long.
+/// Longest time for which a repeatedly demoted node must be healthy before it leads again. Earlier demotions are
+/// forgotten once it has led for this long.
 pub const LONGEST_SET_ASIDE_MS: u64 = 960_000;
 
 /// Frames without entries are dropped while so many bytes wait for their connection.
@@ -108,7 +111,7 @@ pub const PEER_FRAME_BYTES: usize = 256 * 1024 * 1024;
 /// Time between two Raft ticks of a replica that has peers.
 pub const RAFT_TICK_MS: u64 = 50;
 
-/// The same while its group is in order.
+/// Time between two Raft ticks of a replica while its Raft group is healthy and the followers keep up.
 pub const RARE_TICK_MS: u64 = 200;
 
 /// A leader that ticks rarely sends its next message within so many ticks.
@@ -152,7 +155,7 @@ pub const ABANDONED_MS: u64 = 600_000;
 /// How long a starting node waits for the peers that have not yet compared its data directory, counted from the last one that did.
 pub const COMPARE_WAIT_MS: u64 = 3000;
 
-/// The same for peers whose ports refuse connections.
+/// How long a starting node waits to compare its data directory with peers whose ports refuse connections.
 pub const COMPARE_DOWN_MS: u64 = 300;
 
 /// How often a node saves how far the directories of its peers have come, and its own commit indexes.
@@ -190,13 +193,13 @@ pub const SAFE_LIST_NODES: usize = 3;
 /// How long a node remembers that it was in contact with a node of another cluster.
 pub const FOREIGN_NODE_MS: u64 = 5000;
 
-/// Most such nodes that it remembers, and most callers that an empty node asks.
+/// Most nodes of other clusters that a node remembers, and most callers that an empty node asks.
 pub const CALLERS_KEPT: usize = 16;
 
 /// Largest number of partitions for which early Raft messages are kept, until the image names the partition.
 pub const EARLY_PARTITIONS: usize = 10_000;
 
-/// Largest number of early messages for each of them.
+/// Largest number of Raft messages that are kept for a partition that the image does not name yet.
 pub const EARLY_MESSAGES: usize = 4;
 
 /// Pause before a node tries again to create replicas that it could not create.
@@ -249,17 +252,19 @@ pub const FOLLOWER_RESERVE_BYTES: u64 = 64 << 20;
 /// a larger cluster most of them go to other disks.
 pub const DISK_SHARES: u64 = 5;
 
-/// Free bytes that the disk needs before a segment is rolled because of its age, since the next segment needs room.
+/// Free bytes that the disk needs before retention, a trim or compaction rolls a segment, since the next segment needs
+/// room.
 pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 
-/// Largest number of bytes that such a new segment uses until old files are deleted: its first frame, an index, a
+/// Largest number of bytes that a newly rolled segment uses until old files are deleted: its first frame, an index, a
 /// snapshot and their journal records.
 pub const NEW_SEGMENT_BYTES: u64 = 64 << 10;
 
 /// The active segment of a compacted partition is sealed for lack of room only if it has so many bytes.
 pub const COMPACTION_ROLL_BYTES: u64 = 256 << 10;
 
-/// While the partition still takes records, the segment must also be this fraction of its log, because each pass reads all of it.
+/// While a compacted partition still takes records, its active segment is sealed for lack of room only if it holds at
+/// least the log's size divided by this number, because each pass reads the whole log.
 pub const COMPACTION_ROLL_PART: u64 = 10;
 
 /// Logs are compacted at the same time only if each gets so much of `log.cleaner.dedupe.buffer.size`.
@@ -273,7 +278,7 @@ pub const CLOCK_STEP_MS: u64 = 250;
 pub const CLOCK_CHECK_MS: u64 = 1000;
 /// A clock is reported once it is wrong at so many checks in a row. The others may be about to make the same jump.
 pub const WRONG_CLOCK_CHECKS: u32 = 3;
-/// With a clock that is wrong by more, a node expects S3 to reject its signatures. AWS allows 15 minutes.
+/// If its clock is off by more than this, a node expects S3 to reject its signatures. AWS allows 15 minutes.
 pub const SIGNATURE_SKEW_MS: u64 = 300_000;
 
 /// The memory that a new replica is expected to take, in the process and in the kernel.
@@ -291,7 +296,7 @@ pub const SCRUB_PAUSE_MS: u64 = 600_000;
 /// A partition gets a new start point only after it has grown by this many times the least bytes for a segment sync: 1 MiB.
 pub const START_POINT_FACTOR: usize = 128;
 
-/// It must also have grown by this many times the size of its last one.
+/// A partition gets a new start point only after it has grown by this many times the size of its last start point.
 pub const BYTES_PER_START_POINT_BYTE: usize = 64;
 
 /// Snapshots kept per machine: the newest, and the one before it while the newest is being replaced.
@@ -309,7 +314,7 @@ const _: () = assert!(
 
 const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat must not get a broker fenced");
 
-/// Bytes of loads and saves of queues from which on a request to their coordinator takes no more.
+/// A request to a coordinator takes no further loads and saves of queues once it has this many bytes.
 pub const QUEUE_SAVE_BYTES: usize = 128 << 10;
 /// Combinations of group, topic and reason for which a node counts dropped records.
 pub const DROPPED_COUNTS: usize = 10_000;
@@ -320,21 +325,21 @@ pub const QUEUE_LOSS_REPORT_MS: u64 = 24 * 60 * 60 * 1000;
 pub const BUCKET_SCAN_MS: u64 = 900;
 /// Most jobs of the bucket that run at a time.
 pub const BUCKET_JOBS: usize = 16;
-/// Most jobs beside those that look for the objects of local files.
+/// Most concurrent jobs that check whether the bucket has the objects of local files, in addition to `BUCKET_JOBS`.
 pub const CHECK_JOBS: usize = 8;
-/// Most objects that one of them asks for at a time.
+/// Most objects of local files that one job checks in the bucket at a time.
 pub const CHECKED_OBJECTS: usize = 8;
 /// A tiered file is deleted only if its object was seen this long ago at most.
 pub const OBJECT_CHECK_MS: u64 = 5000;
-/// How long a disk that is short of room waits for that check, before an older one counts.
+/// How long a disk that is short of room waits for a fresh check of an object, before an older check counts.
 pub const URGENT_CHECK_MS: u64 = 3000;
-/// How long a segment transfer waits for those checks, counted from the last one that has succeeded.
+/// How long a segment transfer waits for the checks of a replica's objects, counted from the last successful check.
 pub const TRANSFER_CHECK_MS: u64 = 60_000;
 /// The longest pause between two verifications of a partition that lacks objects.
 pub const LOSS_CHECK_MS: u64 = 30_000;
 /// A task of backups ends once it has not been asked for during this time.
 pub const TASK_MS: u64 = 30_000;
-/// Most ranges of lost offsets that it reports for a partition.
+/// Most ranges of lost offsets that a backup task reports for a partition.
 pub const LOST_RANGES: usize = 20;
 /// How long a partition rejects records before its deletion. The node that was asked reopens it sooner if the
 /// last backup fails.
@@ -345,14 +350,15 @@ pub const RESTORE_MARGIN_BYTES: (u64, u64) = (32 << 20, 1 << 30);
 pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
 /// The shortest and the longest pause after a job has failed.
 pub const BUCKET_RETRY_MS: (u64, u64) = (1000, 300_000);
-/// The longest such pause of a restore, which has to renew its pin, and for which an operator waits.
+/// The longest pause before a failed restore job is retried. A restore has to renew its pin, and an operator waits for
+/// it.
 pub const RESTORE_RETRY_MS: u64 = 30_000;
 /// Failed jobs are logged at most this often.
 pub const BUCKET_LOG_MS: u64 = 60_000;
 /// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time, unless the node's parallelism is higher.
 /// Each holds a block and [`PARTS_IN_FLIGHT`] parts.
 pub const LARGE_UPLOADS: usize = 2;
-/// A node runs one of them for so much of its memory.
+/// A node runs at most one large upload or restore per this many bytes of its memory, but always at least one.
 pub const MEMORY_PER_LARGE_UPLOAD: usize = 256 << 20;
 /// An upload of at most so many bytes does not wait for larger ones.
 pub const SMALL_UPLOAD_BYTES: usize = 1 << 20;
@@ -362,7 +368,7 @@ pub const PART_BYTES: usize = 8 << 20;
 pub const PARTS_IN_FLIGHT: usize = 3;
 /// A piece of a backup is not uploaded again with later records once it has so many bytes.
 pub const MERGED_PIECE_BYTES: u64 = 8 << 20;
-/// A compacted partition is backed up anew once its pieces have twice its bytes, and so many more.
+/// A compacted partition is backed up from scratch once its pieces exceed twice the log's size by this many bytes.
 pub const STALE_BACKUP_BYTES: u64 = 64 << 10;
 /// Most rows that one command of a restore adds.
 pub const ROWS_PER_COMMAND: usize = 2000;
@@ -376,12 +382,14 @@ pub const ROWS_AHEAD: usize = 2;
 pub const MANIFEST_PAUSE_MS: u64 = 10_000;
 /// The longest pause between two looks for garbage. It is a quarter of `remote.delete.delay.ms` if that is less.
 pub const SWEEP_MS: u64 = 6 * 3_600_000;
-/// The same for two tokens of `owner`. A copy of the disks that is younger than this can replace the newer backup.
+/// Longest interval between two rotations of the token in the bucket's `owner` object. A copy of the disks that is
+/// younger than this can replace the newer backup.
 pub const OWNER_ROTATION_MS: u64 = 60_000;
 /// The shortest and the longest step of the cluster's uptime. Between them, it is a sixteenth of
 /// `remote.delete.delay.ms`.
 pub const UPTIME_STEP_MS: (u64, u64) = (500, 60_000);
-/// How much longer than planned such a step may count. The jobs of the bucket run at least once a second.
+/// How much longer than planned a step of the cluster's uptime may count. The jobs of the bucket run at least once a
+/// second.
 pub const UPTIME_SLACK_MS: u64 = 1000;
 /// How long a sweep waits for the controller to confirm the uptime.
 pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
@@ -394,15 +402,18 @@ pub const EARLY_ROLL_BYTES: u64 = 4 << 20;
 
 /// The share of a prefix's limit that all nodes together may admit without measuring.
 pub const DISK_CREDIT_PERCENT: u64 = 2;
-/// How far tombstones may exceed that limit.
+/// How far tombstones may exceed the disk limit of a prefix, in percent.
 pub const TOMBSTONE_PERCENT: u64 = 6;
 const _: () =
     assert!(DISK_CREDIT_PERCENT + TOMBSTONE_PERCENT < 10, "a prefix gets at most a tenth more than its limit");
 /// A prefix is full if less than this, or than a hundredth of its limit, is left. That is a large batch on each replica.
 pub const FULL_PREFIX_BYTES: u64 = 4 << 20;
-/// It counts as full for this much longer. Otherwise the first partition that is compacted would end the work on the others.
+/// How long a prefix still counts as full, or nearly full, after a measurement found it so. Otherwise the first
+/// partition that is compacted would end the work on the others.
 pub const FULL_PREFIX_MS: u64 = 60_000;
-/// Near the limit, a segment is rewritten once that frees this part of it. So the rewrite costs at most so many times what it frees.
+/// Near a prefix's disk limit, a segment is rewritten once that frees more than its size divided by this number. The
+/// rewrite then costs at most this many times the bytes that it frees.
 pub const CUT_SEGMENT_PART: u64 = 16;
-/// What a sealed segment counts against that limit besides its entries: the last blocks of its files.
+/// The bytes that a sealed segment counts against a prefix's disk limit besides its entries: the last blocks of its
+/// files.
 pub const SEGMENT_OVERHEAD_BYTES: u64 = 8 << 10;

@@ -15,7 +15,7 @@ type Delivery = Box<dyn FnOnce(&mut dyn Outbox) + Send>;
 pub struct ColdEntries(pub(crate) Delivery);
 
 impl ColdEntries {
-    /// Passes them to their replica, which sends them if it still leads.
+    /// Passes the entries to their replica, which sends them if it still leads.
     pub fn deliver(self, outbox: &mut dyn Outbox) {
         (self.0)(outbox);
     }

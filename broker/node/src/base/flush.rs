@@ -59,7 +59,7 @@ pub(crate) struct FlushRequest {
 #[derive(Clone, Copy)]
 pub(crate) enum FlushScope {
     All,
-    /// Those with few bytes, and only if they would otherwise wait for long syncs of others.
+    /// Only the logs with few bytes, and only if they would otherwise wait for long syncs of other logs.
     SmallLogs,
 }
 
@@ -86,13 +86,13 @@ pub struct FlushReport {
 pub struct FlushedReplicas(Vec<Arc<dyn FlushTarget>>);
 
 impl FlushedReplicas {
-    /// Takes up to so many of them, unless none is left.
+    /// Removes and returns up to `most` replicas. Returns `None` if none is left.
     pub fn take(&mut self, most: usize) -> Option<Self> {
         let taken = self.0.split_off(self.0.len().saturating_sub(most));
         (!taken.is_empty()).then_some(Self(taken))
     }
 
-    /// Lets each of them take its step.
+    /// Runs the step that follows a flush on each replica.
     pub fn step(self, outbox: &mut dyn Outbox) {
         for replica in self.0 {
             replica.step_after_flush(outbox);

@@ -28,7 +28,7 @@ pub struct NodeOptions {
     pub least_peer_window_bytes: u64,
     /// Bytes of sealed segments to verify per second; 0 turns scrubbing off.
     pub scrub_bytes_per_second: u64,
-    /// The pause after each pass over them; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
+    /// The pause after each pass of the scrub; usually [`SCRUB_PAUSE_MS`](crate::limits::SCRUB_PAUSE_MS).
     pub scrub_pause_ms: u64,
     /// The memory that the process may use at its start.
     pub memory_bytes: usize,

@@ -107,7 +107,7 @@ impl Formation {
         }
     }
 
-    /// Ends that wait when it is due.
+    /// Advances the wait for callers that `wait_for_callers` began, and ends it when its time is up.
     pub fn tick(&mut self, now: Monotonic) {
         match self.wait {
             CallerWait::Due => self.wait = CallerWait::Until(now.after_ms(CALLER_WAIT_MS)),
@@ -167,7 +167,7 @@ impl Formation {
         &self.nodes
     }
 
-    /// Returns the request to send to them: who they are or, once one has named a cluster, to join it.
+    /// Returns the request for the other nodes: it asks who they are or, once a node has named a cluster, to join it.
     pub fn request(&self) -> Bytes {
         let request = if self.joining.is_none() || self.unanswered >= UNANSWERED_LIMIT {
             PeerRequest::Introduction(true)

@@ -101,7 +101,7 @@ pub(crate) struct Heartbeats {
     state: Mutex<HeartbeatState>,
     /// Whether the disk of any peer is exhausted, so that a Produce need not take the lock to find out.
     is_any_exhausted: AtomicBool,
-    /// The same for abandoned peers and each Raft message.
+    /// Whether any peer is abandoned, so that a Raft message need not take the lock to find out.
     is_any_abandoned: AtomicBool,
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct PeerClocks {
 struct ClockReadings {
     /// All peers. Those that were never heard, or run an older release, have no reading.
     peers: BTreeMap<i32, Option<ClockReading>>,
-    /// The majority among these and this node's own clock.
+    /// The time on which a majority agrees, among the peers' clocks and this node's own.
     majority: Option<ClockBase>,
     /// The peers that have sent a heartbeat since the start, with or without a clock.
     heard: BTreeSet<i32>,

@@ -28,7 +28,7 @@ struct ProgressState {
     file: ProgressFile,
     /// The file on the disk lacks something.
     is_changed: bool,
-    /// What it lacks should not wait for the next periodic save.
+    /// The unsaved changes should not wait for the next periodic save.
     is_urgent: bool,
     /// The file on the disk has the run of this process. Only then may others remember its marks.
     is_run_saved: bool,
@@ -65,7 +65,7 @@ impl ProgressState {
 struct Comparison {
     /// The peer's mark of this directory, if it is of an earlier process.
     replaced: Option<Mark>,
-    /// This directory never reached that mark.
+    /// This data directory never reached the mark that the peer remembers, so it is an old copy.
     is_old_copy: bool,
     /// Why the peer exits, if it has said so.
     refusal: Option<Refusal>,
@@ -93,7 +93,8 @@ impl Progress {
         self.may_vote.load(Ordering::Acquire)
     }
 
-    /// Decides again whether they may. Returns whether they have just begun to.
+    /// Decides again whether this node's replicas may send and receive Raft messages. Returns whether this call allowed
+    /// it.
     pub(crate) fn decide(&self, peers: impl FnOnce() -> Vec<i32>, now: Monotonic) -> bool {
         let state = self.state.lock();
         let mut is_compared = state.is_serving
@@ -253,7 +254,7 @@ impl Progress {
         self.state.lock().file.conflicts.contains(&raft_id)
     }
 
-    /// Notes that it has, or that such a replica is gone.
+    /// Records that a replica's committed entries differ from its leader's, or with `false` that the replica is gone.
     pub(crate) fn set_conflict(&self, raft_id: u64, has_conflict: bool) {
         let mut state = self.state.lock();
         if state.file.conflicts.contains(&raft_id) == has_conflict {
@@ -273,7 +274,7 @@ impl Progress {
         self.state.lock().file.claim.clone()
     }
 
-    /// Remembers such a cluster, or forgets it.
+    /// Remembers another cluster that has this node's id and address, or forgets it with `None`.
     pub(crate) fn set_claim(&self, claim: Option<Claim>) {
         let mut state = self.state.lock();
         if state.file.claim != claim {

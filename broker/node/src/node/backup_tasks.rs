@@ -21,7 +21,7 @@ pub(crate) type Tasks = BTreeMap<(PartitionId, u64), Task>;
 
 pub(crate) struct Task {
     kind: TaskKind,
-    /// A later term begins it again.
+    /// The term in which the task began. A later term restarts the task.
     term: LeaderEpoch,
     asked_at: Monotonic,
     /// Until when it keeps its partition closed to producers.

@@ -16,7 +16,7 @@ pub(crate) struct ChangedTopics<'a> {
     pub(crate) topics: Vec<&'a Arc<Topic>>,
     /// Whether partitions may be gone or have other replicas.
     pub(crate) removes: bool,
-    /// The topics of those partitions. `None` stands for all.
+    /// The topics whose partitions may be gone or have other replicas. `None` stands for all topics.
     replaced: Option<BTreeSet<Uuid>>,
 }
 

@@ -25,9 +25,9 @@ struct Balance {
     last: Option<MeasuredUse>,
     /// The least that was stored at any measurement.
     least_bytes: Option<u64>,
-    /// Until when it counts as full.
+    /// Until when the prefix counts as full.
     full_until: Option<Monotonic>,
-    /// The same for nearly full.
+    /// Until when the prefix counts as nearly full.
     near_until: Option<Monotonic>,
 }
 

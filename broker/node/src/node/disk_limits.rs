@@ -119,7 +119,7 @@ impl Node {
         config.disk_limits.iter().any(|limit| self.disk_account(limit).is_nearly_full())
     }
 
-    /// Returns whether such a prefix has asked for [`Node::erase_trimmed`] since the last call.
+    /// Returns whether a prefix near its disk limit has asked for [`Node::erase_trimmed`] since the last call.
     pub fn take_erasure_request(&self) -> bool {
         self.disk_accounts.wants_erasure.swap(false, Ordering::Relaxed)
     }

@@ -11,7 +11,7 @@ use crate::peer::queue::{Lane, PeerQueue};
 use crate::peer::reports::LinkTest;
 use crate::peer::window::Priority;
 
-/// One late link may be the fault of either end. So many of them point at this node.
+/// Number of late links that show that this node is at fault. A single late link may be the fault of either end.
 const WITNESSES: usize = 2;
 
 /// What the links of a node have done in one tick.
@@ -42,7 +42,7 @@ impl Node {
         self.peer_queue(to).is_some_and(|queue| queue.watches[&lane].is_dead())
     }
 
-    /// Call it at each tick.
+    /// Tests the links to `peers`, updates their replication windows, and returns their progress. Call it at each tick.
     pub(super) fn check_links(&self, peers: &[i32], outbox: &mut dyn Outbox) -> LinkProgress {
         self.answer_calls_for_tests(peers);
         let flush_time = self.store.journal_queue().estimate().flush_time();
@@ -106,7 +106,7 @@ impl Node {
         }
     }
 
-    /// Keeps the links of a slow node behind for as long as they cannot do more than so many bytes.
+    /// Tests a slow node's links with about twice `bytes`, so that they count as slow until they can deliver more.
     pub(super) fn test_links(&self, peers: &[i32], bytes: u64) {
         let test_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_TEST_BYTES, LARGEST_LINK_TEST_BYTES);
         for queue in self.witnesses(peers) {

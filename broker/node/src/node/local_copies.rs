@@ -6,7 +6,7 @@ use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
 
 use crate::limits::{OBJECT_CHECK_MS, URGENT_CHECK_MS};
 
-/// What this node knows about those objects.
+/// What this node knows about the objects in the bucket whose records are still on its disk.
 #[derive(Default)]
 pub(crate) struct LocalCopies {
     /// The count of take-overs and other intrusions for which that holds.
@@ -34,7 +34,7 @@ pub(crate) struct WaitingTransfer {
     /// Earlier checks do not count.
     pub(super) since: Monotonic,
     pub(super) asked_at: Monotonic,
-    /// That of the leader.
+    /// The leader's log start.
     pub(super) log_start: Offset,
 }
 

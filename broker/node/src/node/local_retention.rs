@@ -30,7 +30,7 @@ use crate::replica::Replica;
 struct TieredSegment {
     next_offset: Offset,
     bytes: u64,
-    /// The highest age of it and the files before it, which have to go first.
+    /// The highest age among this file and the earlier ones, which have to be deleted first.
     age: Timestamp,
     is_expired: bool,
 }

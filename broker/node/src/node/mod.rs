@@ -525,7 +525,7 @@ impl Node {
         self.context.cold_reads.read_next()
     }
 
-    /// The number of such reads that wait.
+    /// Returns the number of waiting reads of entries for lagging followers.
     pub fn waiting_cold_reads(&self) -> usize {
         self.context.cold_reads.count()
     }

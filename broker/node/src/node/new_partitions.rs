@@ -27,7 +27,7 @@ struct Additions {
 struct Addition {
     topic: Uuid,
     first_partition: i32,
-    /// It begins with the first partition that has had no leader.
+    /// The partitions that are left to check, from the first one that has never had a leader.
     unchecked: Range<i32>,
     deadline: Monotonic,
 }

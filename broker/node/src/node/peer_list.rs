@@ -39,7 +39,7 @@ impl Node {
         self.context.heartbeats.set_awaits_dns(node_id, awaits_dns);
     }
 
-    /// Returns such a node, if there is one.
+    /// Returns a node that runs at an address to which its DNS name does not resolve yet, if there is one.
     pub fn node_awaiting_dns(&self) -> Option<i32> {
         self.context.heartbeats.node_awaiting_dns()
     }

@@ -21,9 +21,9 @@ const UNNAMED: u64 = 0;
 /// The processes of other nodes that this node has had connections with.
 #[derive(Default)]
 pub(crate) struct PeerProcesses {
-    /// Those that have accepted a connection of this node.
+    /// The peer processes that have accepted a connection from this node.
     reached: NewestProcesses,
-    /// Those whose connection this node has accepted.
+    /// The peer processes whose connection this node has accepted.
     callers: NewestProcesses,
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct PendingWork {
     image: Arc<Image>,
     /// The partitions with replicas to add or remove that have one on this node.
     changing: Vec<PartitionId>,
-    /// With this, operations have no next step.
+    /// The last operation that had nothing to do in this image, so that it is not checked again.
     idle_with: Option<Operation>,
     new_replicas: NewReplicas,
 }

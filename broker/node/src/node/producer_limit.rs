@@ -24,7 +24,7 @@ impl Node {
         *reported = at_limit;
     }
 
-    /// Returns the names of those partitions, as of the last check.
+    /// Returns the names of the partitions in which new idempotent producers have to wait, as of the last check.
     pub fn partitions_at_producer_limit(&self) -> BTreeSet<String> {
         self.at_producer_limit.lock().clone()
     }

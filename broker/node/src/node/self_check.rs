@@ -25,23 +25,23 @@ pub(crate) struct SelfCheck {
     deliveries: PaceMeter,
     slow_disk_until: Monotonic,
     slow_links_until: Monotonic,
-    /// The most that they have delivered while they were found slow.
+    /// The most bytes that this node's links delivered in one measurement while they counted as slow.
     slow_links_bytes: u64,
     /// For how long this node has missed a node that others reach.
     cut_ticks: u32,
-    /// For how long heartbeats have passed in both directions with no node.
+    /// For how many ticks this node has had no peer with which heartbeats pass in both directions.
     pub(super) isolated_ticks: u32,
     /// For how long it has heard no node, although they answer its requests.
     deaf_ticks: u32,
     /// The bytes of the last message for which it lacked the memory, and until when it reports that.
     pub(super) missing_memory: Option<(u64, Monotonic)>,
     set_aside_until: Monotonic,
-    /// How long it stays aside once it is well.
+    /// How long this node stays demoted once it is healthy again.
     set_aside_ms: u64,
 }
 
 impl SelfCheck {
-    /// Each repeat lasts twice as long, so that leaderships do not go round.
+    /// Demotes this node. Each repeated demotion lasts twice as long, so that leaderships do not keep moving.
     fn set_aside(&mut self, now: Monotonic) {
         let mut is_forgotten = self.set_aside_until.after_ms(LONGEST_SET_ASIDE_MS) <= now;
         if planted!(SetAsideNeverLonger) {

@@ -28,7 +28,8 @@ impl Node {
         replies
     }
 
-    /// Answers such a request.
+    /// Returns this node's disk usage. Lists all replicas if `of_all_replicas`, otherwise only those of moving
+    /// partitions.
     pub fn local_usage(&self, of_all_replicas: bool) -> NodeUsage {
         let image = self.image();
         let space = self.store.check_space();

@@ -14,7 +14,7 @@ pub enum TaskKind {
     Report = 0,
     /// Look for its objects, and replace bad pieces.
     Verify = 1,
-    /// The same, and read all their bytes.
+    /// Look for the partition's objects, read all their bytes, and replace bad pieces.
     VerifyBytes = 2,
     /// Verify it, and back up all that is acknowledged.
     BackUp = 3,

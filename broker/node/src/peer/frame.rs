@@ -246,9 +246,9 @@ pub struct DelayReport {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, prost::Enumeration)]
 #[repr(i32)]
 pub enum DiskRoom {
-    /// It is above its floor of free space.
+    /// The disk's free space is above its floor.
     Enough = 0,
-    /// It is below: its leaders reject records.
+    /// The disk's free space is below its floor: the node's leaders reject records.
     OnlyForFollowers = 1,
     /// Its followers are about to go offline, or have done so.
     Exhausted = 2,

@@ -10,7 +10,8 @@ use parking_lot::Mutex;
 use crate::limits::{LINK_TEST_BYTES, LINK_TEST_TICKS, PADDED_TEST_TICKS, STALLED_LINK_TICKS};
 use crate::peer::reports::{LinkReport, LinkTest};
 
-/// A series has so many tests, each twice as large as the last. It ends early if one takes more ticks than this.
+/// Number of link tests in a series, each twice as large as the last. A series ends early if a test takes more than
+/// `PROMPT_TICKS`.
 const SERIES_TESTS: u32 = 5;
 const PROMPT_TICKS: u32 = 2;
 
@@ -46,7 +47,8 @@ struct WatchState {
     quiet_ticks: u32,
     /// For how long the running test has been on its way, while the node was ready to read it.
     waited_ticks: u32,
-    /// Until the next test may be sent or repeated, and until one may have its wanted size.
+    /// Ticks until the next test may be sent or repeated. `unpadded_ticks` counts until a test may have its wanted
+    /// size.
     pause_ticks: u32,
     unpadded_ticks: u32,
     /// The node's last report. An older release has none, and is trusted.
@@ -89,13 +91,14 @@ impl Drop for BusyReceiver<'_> {
 }
 
 impl LinkWatch {
-    /// Has the connection tested soon, with so many bytes.
+    /// Requests a test of the connection with at least `bytes` bytes, to be sent soon.
     pub(crate) fn suspect(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.wanted_bytes = state.wanted_bytes.max(Some(bytes));
     }
 
-    /// Has tests grow to so many bytes while they arrive promptly. A single large one would hold up the entries of a narrow link.
+    /// Begins a series of tests that grow to `largest_bytes` while they arrive promptly. A single large test would hold
+    /// up the entries on a narrow link.
     pub(crate) fn begin_series(&self, largest_bytes: usize) {
         let mut state = self.state.lock();
         if state.unpadded_ticks == 0 {

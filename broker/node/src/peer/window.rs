@@ -17,12 +17,12 @@ use crate::limits::{
 };
 
 const PRIORITIES: usize = Priority::Move as usize + 1;
-/// Each priority may use this part of the window, whatever the earlier ones use.
+/// Each priority may use the window's size divided by this number, however much the higher priorities use.
 const LEAST_SHARE: u64 = 8;
 /// An append is small below this part of the least window: 4 KiB.
 const SMALL_SHARE: u64 = 128;
 
-/// Who goes first. Each gets the room that those before it leave.
+/// The priority of an append in a node's window, highest first. Each gets the room that the higher ones leave.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Priority {
     /// The controller and the coordinators.
@@ -31,7 +31,7 @@ pub(crate) enum Priority {
     Small,
     /// A commit waits for the entries.
     Commit,
-    /// The others have committed them, and this follower is still in sync.
+    /// The other replicas have committed the entries, and this follower is still in sync.
     InSync,
     CatchUp,
     /// The follower is a new replica.
@@ -121,7 +121,7 @@ impl Window {
         None
     }
 
-    /// Lets those who wait use the room that there is. The caller must not hold the lock of a replica.
+    /// Gives the window's free room to the leaders that wait for it. The caller must not hold the lock of a replica.
     pub(crate) fn serve(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         while let Some((place, credit)) = self.next_turn() {
             if let Some(leader) = place.leader.upgrade() {
@@ -232,7 +232,7 @@ impl WindowState {
 }
 
 impl Place {
-    /// Whether it is in its line, or is having its turn.
+    /// Whether the follower is queued for room in the window, or is being served.
     pub(crate) fn is_waiting(self: &Arc<Self>) -> bool {
         Arc::weak_count(self) > 0 || Arc::strong_count(self) > 1
     }

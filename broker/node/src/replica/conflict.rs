@@ -20,7 +20,7 @@ use crate::peer::directories::Refusal;
 use crate::replica::flush_request::journal_hard_state;
 use crate::replica::{Inner, Replica};
 
-/// Why such a replica is offline.
+/// The reason shown for a replica that is offline because its committed entries differ from its leader's.
 const CONFLICT: &str = "its committed entries differ from those of the leader, so it may have the last copy of acknowledged records; choose whose records count with `highwater partition recover`";
 
 impl<M: Machine> Replica<M> {

@@ -15,9 +15,9 @@ use crate::replica::{Inner, Replica};
 /// How long a replica has waited. It counts ticks, so a pause of the process adds nothing.
 #[derive(Default)]
 pub(super) struct Waits {
-    /// Since the election clock started.
+    /// The time that the replica has waited since the election clock started.
     response_ms: u64,
-    /// For the flush of `ready`.
+    /// The time that the replica has waited for the flush of `ready`.
     flush_ms: u64,
     ready: u64,
 }

@@ -15,11 +15,11 @@ use crate::replica::{Inner, Replica};
 /// What a step does with held batches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Hold {
-    /// Writes them before its action.
+    /// The step writes the held batches before its action.
     Never,
-    /// Writes them together with its own.
+    /// The step writes the held batches together with its own.
     UntilDone,
-    /// Leaves them and its own to the next step.
+    /// The step leaves the held batches and its own to the next step.
     ForNext,
 }
 

@@ -79,7 +79,8 @@ impl<M: Machine> Replica<M> {
         self.step(Hold::Never, outbox, act)
     }
 
-    /// The same, for actions that may join held batches.
+    /// Runs `act` under the lock, with the Raft work before and after it. `hold` says when held batches are written.
+    /// Returns `None` after a panic: then the replica is offline.
     pub(crate) fn step<T>(
         self: &Arc<Self>,
         hold: Hold,

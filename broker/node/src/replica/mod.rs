@@ -500,7 +500,7 @@ impl<M: Machine> Replica<M> {
         })
     }
 
-    /// The same, whatever other replicas lack.
+    /// Deletes the segments below an offset to free disk space, even those that another replica still lacks.
     pub(crate) fn trim_for_room(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_log(|storage| storage.trim(below, Index(u64::MAX)))

@@ -46,7 +46,7 @@ pub(crate) fn first_snapshot(founders: &[u64]) -> Snapshot {
     }
 }
 
-/// The same for a partition, which may begin where its backup ends.
+/// Returns the snapshot with which a new partition's log begins. A restored partition begins where its backup ends.
 pub(crate) fn first_snapshot_at(founders: &[u64], beginning: &Beginning) -> Snapshot {
     let first = first_snapshot(founders);
     if !beginning.is_restored() {

@@ -263,7 +263,7 @@ impl<S: Storage> RaftNode<S> {
 /// The election clock. It ends a follower's trust in its leader, a campaign, a leader's wait for its majority, and a leadership
 /// transfer. No rule of safety depends on it.
 impl<S: Storage> RaftNode<S> {
-    /// Returns the ticks since it was started.
+    /// Returns the ticks since the election clock was started.
     pub(crate) fn election_ticks(&self) -> usize {
         self.0.raft.election_elapsed
     }

@@ -11,9 +11,9 @@ use crate::replica::{Inner, Replica};
 /// The replicas for which entries are kept from compaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum KeptFor {
-    /// Also those whose nodes have been away for some minutes.
+    /// All replicas, including those whose nodes have been down for some minutes.
     All,
-    /// Those whose nodes are alive. A follower does not know what they lack, and keeps nothing.
+    /// The replicas whose nodes are alive. A follower does not know what they lack, and keeps nothing.
     Alive,
     /// None.
     Nobody,

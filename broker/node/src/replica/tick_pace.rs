@@ -35,7 +35,8 @@ impl TickPace {
 }
 
 impl<M: Machine> Replica<M> {
-    /// Call it at each tick, before Raft counts that.
+    /// Decides when the next tick is due, whether heartbeats are needed, and whether the replica may hibernate. Call it
+    /// at each tick, before Raft counts the tick.
     pub(super) fn plan_tick(&self, inner: &mut Inner<M>) -> TickPlan {
         let raft = &inner.raft;
         let pace = &mut inner.pace;

@@ -29,7 +29,7 @@ pub(super) struct Backups {
     pub(super) is_unused: bool,
     /// The pieces of the last finished round.
     backup: Backup,
-    /// The next round must not continue them: the disk has other batches, or one is gone.
+    /// The next round must not continue the last round's pieces: the disk has other batches, or a piece is gone.
     is_broken: bool,
     /// The object of a row was missing from a listing, and no verification has started since.
     pub(super) doubts_rows: bool,
@@ -122,7 +122,8 @@ impl Backups {
         self.next_round = None;
     }
 
-    /// The same for a closed partition, whose open transactions may never end. They count as aborted (tiering rule 17).
+    /// Makes the next backup round due for a closed partition, whose open transactions may never end. They count as
+    /// aborted (tiering rule 17).
     pub(super) fn hurry_to_end(&mut self, end: Offset, closed_until: Monotonic) {
         self.closing = Some(Closing { end, until: closed_until });
         self.hurry();

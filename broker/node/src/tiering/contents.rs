@@ -22,7 +22,7 @@ pub struct Contents {
     orphans: Vec<(BackupName, Holder)>,
     /// The keys of all its objects.
     pub keys: Vec<String>,
-    /// The lengths of those with records, by [`Row::name`].
+    /// The lengths of the objects that hold records, by [`Row::name`].
     lengths: BTreeMap<u64, u64>,
 }
 
@@ -149,7 +149,7 @@ impl Leftovers {
         Ok(Self { keys, has_held: !held.is_empty() })
     }
 
-    /// Deletes them.
+    /// Deletes the leftover objects from the bucket.
     pub async fn delete(self, bucket: &dyn Bucket) -> Result<(), BucketError> {
         delete_in_order(bucket, self.keys).await
     }

@@ -13,14 +13,14 @@ use crate::base::bucket::{Bucket, BucketError};
 
 const MARKERS: &str = "holds";
 
-/// For what a manifest is kept.
+/// The reason why a manifest is kept.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Holder {
-    /// It is the last one of this left history, and has records that the present one lacks.
+    /// The manifest is the last one of this abandoned backup series, and has records that the current series lacks.
     History(u32),
-    /// This cluster was restored from it, and has not taken over.
+    /// This cluster was restored from the manifest, and has not taken over.
     Cluster(Uuid),
-    /// This topic is being restored from it. Such a hold has no marker, and is deleted like garbage.
+    /// This topic is being restored from the manifest. Such a hold has no marker, and is deleted like garbage.
     Topic(Uuid),
 }
 
@@ -113,7 +113,7 @@ impl Marker {
         cluster_key(self.cluster_id, &format!("{MARKERS}/{}.{}", self.holder, self.topic_id))
     }
 
-    /// Writes it with the time of a held backup, unless it exists: some buckets limit the writes of one object.
+    /// Writes the marker with the time of a held backup, unless it exists: some buckets limit the writes of one object.
     pub async fn create(&self, bucket: &dyn Bucket, time_ms: i64) -> Result<(), BucketError> {
         if exists(bucket, &self.key()).await? {
             return Ok(());

@@ -34,7 +34,8 @@ impl BackupName {
         Self { term: term.0, ..Self::default() }
     }
 
-    /// Whether it is such a name. Then only the object knows its time.
+    /// Whether this is a name that a leader wrote repeatedly, as before `highwater.version` 11. Then only the object
+    /// knows its time.
     pub fn is_reused(self) -> bool {
         self.sequence == 0
     }

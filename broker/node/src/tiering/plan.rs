@@ -131,7 +131,7 @@ impl RestorePlan {
         unseal(&key, bucket.get(&key, None).await?)
     }
 
-    /// The same for a partition that may have none.
+    /// Reads the plan of a partition. Returns `None` if the partition has none.
     pub async fn load_if_any(bucket: &dyn Bucket, target: Folder) -> Result<Option<Self>, BucketError> {
         match Self::load(bucket, target).await {
             Err(BucketError::NotFound(_)) => Ok(None),
@@ -144,7 +144,8 @@ impl RestorePlan {
         self.manifest.backup.complete_at == 0
     }
 
-    /// Whether it has not even those. Earlier releases wrote such a manifest during the first upload.
+    /// Whether the backup is unfinished and has no tiered records either. Earlier releases wrote such a manifest during
+    /// the first upload.
     pub fn is_blank(&self) -> bool {
         self.is_unfinished() && self.objects().is_empty() && self.missing.is_empty()
     }

@@ -28,7 +28,7 @@ struct RunningTask {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
     Nothing,
-    /// They wait for the backup, which asks for its own jobs.
+    /// The tasks wait for the backup, which asks for its own jobs.
     Backup,
     Job,
 }

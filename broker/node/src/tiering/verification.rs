@@ -158,7 +158,7 @@ impl Losses {
         self.rows.retain(|_, (row, _)| has_row(manifest, row));
     }
 
-    /// Whether it is time to look if a replica or an operator has put them back.
+    /// Whether it is time to check if a replica or an operator has put the lost objects back.
     pub(super) fn is_check_due(&self, job: &Job) -> bool {
         !self.rows.is_empty() && self.next_check <= job.clock().now
     }

@@ -42,7 +42,7 @@ impl<T> PartitionTable<T> {
         self.0.values().flatten().flatten()
     }
 
-    /// The same for some topics.
+    /// Returns the values of a range of topics, in the order of their partitions.
     pub(super) fn values_of(&self, topics: RangeInclusive<Uuid>) -> impl Iterator<Item = &T> {
         self.0.range(topics).flat_map(|(_, row)| row).flatten()
     }
