@@ -208,8 +208,11 @@ fn a_slow_bucket_delays_only_its_own_readers() {
 
     fixture.s3.set(|call| if is_read_of_first_block(call) { Fault::Hold } else { Fault::None });
     let (nothing, first) = ((ErrorCode::None, vec![]), (ErrorCode::None, vec![0]));
-    assert_eq!(fixture.fetch(&[("t", 0, 0)]).remove(0), nothing);
-    fixture.s3.wait_for("the download", is_read_of_first_block);
+    // A fetch asks for the block only once it has the object's trailer, which may arrive after the fetch has ended.
+    wait::until("the download begins", WITHIN, || {
+        assert_eq!(fixture.fetch(&[("t", 0, 0)]).remove(0), nothing);
+        fixture.s3.count(is_read_of_first_block) > 0
+    });
     assert_eq!(fixture.fetch(&[("t", 0, 0), ("local", 0, 0)]), [nothing, first]);
     assert_eq!(fixture.fetch(&[("t", 0, 4)]), [(ErrorCode::None, vec![4])]);
 
