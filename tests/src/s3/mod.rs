@@ -4,7 +4,6 @@
 //! let s3 = S3::start();
 //! let settings = s3.settings(&[("remote.backup.ms", "1000")]);      // fit `Start` and `Setup`; nodes get the keys, too
 //! s3.set(|call| if call.is_block_read() { Fault::Hold } else { Fault::None });
-//! s3.wait_for("a download", Call::is_block_read);                   // it has arrived, and has no answer yet
 //! s3.heal();                                                        // no more faults, and held requests go on
 //! assert_eq!(s3.count(|call| call.key == key && call.range == Some(0..100)), 1);
 //! ```
@@ -26,7 +25,6 @@ use self::objects::Objects;
 use self::wire::S3Request;
 use crate::http_server::{self, Connection};
 use crate::process::any_port;
-use crate::wait;
 
 /// `remote.bucket`. The server has no other bucket.
 pub const URL: &str = "s3://logs/prod";
@@ -181,12 +179,6 @@ impl S3 {
     /// Counts some of these requests.
     pub fn count(&self, is_counted: impl Fn(&Call) -> bool) -> usize {
         self.shared.lock().calls.iter().filter(|call| is_counted(call)).count()
-    }
-
-    /// Waits until such a request has arrived, and returns the first one.
-    #[track_caller]
-    pub fn wait_for(&self, what: &str, matches: impl Fn(&Call) -> bool) -> Call {
-        wait::until_some(what, DEADLINE, || self.shared.lock().calls.iter().find(|call| matches(call)).cloned())
     }
 
     /// Returns the keys of all objects, in order.
