@@ -119,9 +119,12 @@ impl PushedTopic {
     }
 
     fn wait_for_dead_letters(&mut self, count: usize) -> Vec<Record> {
-        wait::until_some("the dead letters are written", DEADLINE, || {
-            Some(self.letters()).filter(|all| all.len() >= count)
-        })
+        // Reading large letters again and again would take the processor from the node.
+        wait::until("the dead letters are written", DEADLINE, || {
+            let end = calls::list_offset(&mut self.wire, "failed", 0, -1).expect("answers").offset;
+            usize::try_from(end).is_ok_and(|written| written >= count)
+        });
+        self.letters()
     }
 
     /// Waits until a metric of `s` and `t` has a value.
