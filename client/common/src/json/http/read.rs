@@ -171,10 +171,12 @@ impl GivenRecord<'_> {
         Ok(record)
     }
 
-    /// Rejects the output of `highwater consume`, whose values would be stored with another layer of quotes. It has the
+    /// Rejects the output of `highwater consume`, where a string would be stored with its quotes. That output has the
     /// offset as a number, and HTTP has it as a string.
     fn check_origin(&self) -> Result<(), String> {
-        if self.offset.is_some_and(|json| json.get().starts_with(|first: char| first.is_ascii_digit())) {
+        let is_number = |json: &RawValue| json.get().starts_with(|first: char| first.is_ascii_digit());
+        let is_string = |json: &RawValue| json.get().starts_with('"');
+        if self.offset.is_some_and(is_number) && self.value.is_some_and(is_string) {
             let why = "its offset is a number, as in the output of `highwater consume`, where value has another meaning: \
                        load that output with `highwater produce --input json`, or remove the offset";
             return Err(why.to_owned());
