@@ -101,6 +101,20 @@ fn a_member_prints_the_rest_and_fails_after_deleted_records() {
     }
 }
 
+/// A worker of a share group passed the deleted jobs, and exited with 0.
+#[test]
+fn a_worker_prints_the_rest_and_fails_after_deleted_records() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "t", "--create"], "a\nb\nc\nd\n");
+    assert_eq!(broker.ok(&["consume", "t", "--share", "g", "-n", "1", "-f", "%v"], "").text(), "a");
+    broker.ok(&["topic", "trim", "t", "--offset", "3", "--yes"], "");
+
+    let done = broker.run(&["consume", "t", "--share", "g", "-e", "-f", "%v"], "");
+    assert_eq!((done.code, done.text()), (ERROR, "d"), "{}", done.stderr);
+    assert!(done.stderr.contains("offsets 1 to 2 of t-0 were deleted"), "{}", done.stderr);
+    assert_eq!(broker.consumed(&["t", "--share", "g"]), "", "the group is past the gap");
+}
+
 /// With `--num`, a member committed the offset after a gap in another partition, and ended before it reported the gap.
 #[test]
 fn a_member_does_not_pass_a_gap_that_it_does_not_report() {

@@ -187,10 +187,17 @@ struct Gaps {
 impl Gaps {
     /// Prints an error that the consumer recovers from, and notes it if it reports a gap.
     fn report(&mut self, error: &Error) {
-        eprintln!("highwater: {error}");
         if error.code() == Some(ErrorCode::OffsetOutOfRange) {
-            self.first.get_or_insert_with(|| error.to_string());
+            self.add(error.to_string());
+        } else {
+            eprintln!("highwater: {error}");
         }
+    }
+
+    /// Prints the description of a gap, and notes it.
+    fn add(&mut self, gap: String) {
+        eprintln!("highwater: {gap}");
+        self.first.get_or_insert(gap);
     }
 
     /// Returns the result of reading, or a failure in place of a success if there was a gap.

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::outlet::Outlet;
 use super::stop::Stop;
-use super::{ConsumeArguments, Limits, Printer, warn_of_open_transaction};
+use super::{ConsumeArguments, Gaps, Limits, Printer, warn_of_open_transaction};
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
 use crate::{acl, output};
@@ -57,6 +57,8 @@ pub(super) async fn run(
     let builder = arguments.connect.share_consumer(builder)?;
     isolate_new_group(&admin, group).await?;
     begin_new_topics(&admin, group, &topics, start).await?;
+    // This has to come before the first fetch, which moves a queue past the deleted records.
+    let gaps = find_gaps(&admin, group, &topics).await?;
     let stop = Stop::new()?;
     let consumer = builder.build().await?;
     let mut worker = Worker { consumer, printer, limits, stop, outlet: Outlet::new() };
@@ -69,7 +71,7 @@ pub(super) async fn run(
     }
     let closed = consumer.close().await;
     outlet.close(&mut stop).await;
-    worked?;
+    gaps.check(worked)?;
     closed?;
     printer.check_all_decoded()?;
 
@@ -202,10 +204,7 @@ async fn begin_new_topics(
 }
 
 async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec<String>, Failure> {
-    let offsets = match admin.share_group_offsets(group).await {
-        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
-        offsets => offsets?,
-    };
+    let offsets = queues_of(admin, group).await?;
 
     let mut new = Vec::new();
     for topic in topics {
@@ -215,6 +214,38 @@ async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec
         }
     }
     Ok(new)
+}
+
+/// Reports the partitions in which retention or a trim has deleted records that the group had not finished.
+async fn find_gaps(admin: &Admin, group: &str, topics: &[String]) -> Result<Gaps, Failure> {
+    let mut queues = queues_of(admin, group).await?;
+    // A queue without a lag may have no leader, and the other partitions should not wait for one.
+    queues.retain(|queue| topics.contains(&queue.topic) && queue.lag.is_some());
+    let lookups: Vec<_> =
+        queues.iter().map(|queue| (queue.topic.clone(), queue.partition, StartFrom::Earliest)).collect();
+
+    let mut gaps = Gaps::default();
+    for (queue, log_start) in queues.iter().zip(admin.list_offsets_each(&lookups).await?) {
+        if let (Some(start), Ok(log_start)) = (queue.start, log_start)
+            && start < log_start.offset
+        {
+            gaps.add(format!(
+                "offsets {start} to {} of {}-{} were deleted before {group} had finished them",
+                log_start.offset - 1,
+                queue.topic,
+                queue.partition
+            ));
+        }
+    }
+    Ok(gaps)
+}
+
+/// Returns the queues of a share group. A group that does not exist yet has none.
+async fn queues_of(admin: &Admin, group: &str) -> Result<Vec<ShareGroupOffset>, Failure> {
+    match admin.share_group_offsets(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Vec::new()),
+        queues => Ok(queues?),
+    }
 }
 
 /// Whether a setting is set for the group. A worker that may not see the settings assumes that it is not.
