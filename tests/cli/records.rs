@@ -438,3 +438,31 @@ fn consume_reads_the_other_topics_when_one_is_deleted() {
     let message = messages.next().expect("a message").expect("text");
     assert!(message.contains("topic b was deleted"), "{message}");
 }
+
+/// A copy into a topic with more partitions kept the partition numbers, so later records of most keys landed elsewhere.
+#[test]
+fn a_copy_does_not_misplace_keys() {
+    let broker = TestNode::start(&[]);
+    let other_cluster = TestNode::start(&[]);
+    for (node, topic, partitions) in [(&broker, "t", "2"), (&broker, "wide", "7"), (&other_cluster, "t", "7")] {
+        node.ok(&["topic", "create", topic, "-p", partitions], "");
+    }
+    let lines: String = (0..50).map(|key| format!("key-{key} v\n")).collect();
+    broker.ok(&["produce", "t", "-f", "%k %v\\n"], &lines);
+    let records = broker.consumed(&["t"]);
+
+    for (node, topic) in [(&broker, "wide"), (&other_cluster, "t")] {
+        let done = node.run(&["produce", topic, "--input", "json"], &records);
+        assert!(done.code == USAGE && done.stderr.contains("Add -p -1"), "{}", done.stderr);
+    }
+    assert_eq!(broker.consumed(&["wide"]), "");
+
+    broker.ok(&["produce", "wide", "--input", "json", "-p", "-1"], &records);
+    broker.ok(&["produce", "wide", "-f", "%k %v\\n"], &lines);
+    let placed = broker.consumed(&["wide", "-f", "%k %p\\n"]);
+    assert_eq!(placed.lines().collect::<std::collections::BTreeSet<_>>().len(), 50);
+
+    broker.ok(&["produce", "t", "--input", "json"], &records);
+    let confirmed = other_cluster.ok(&["produce", "t", "--input", "json", "--yes"], &records);
+    assert_eq!(confirmed.stderr.matches("warning").count(), 1, "{}", confirmed.stderr);
+}

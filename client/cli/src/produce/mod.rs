@@ -1,6 +1,7 @@
 //! `highwater produce`: sends records from files or standard input.
 
 mod check;
+mod copied_keys;
 mod delay;
 mod encoding;
 mod fit;
@@ -16,6 +17,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use check::Checker;
+use copied_keys::CopiedKeys;
 use delay::{Delay, DelayingTopics};
 use encoding::{Encoders, Schemas};
 use fit::TopicChecks;
@@ -128,7 +130,7 @@ pub struct ProduceArguments {
     #[arg(long)]
     create: bool,
     /// Look for the original of a copied topic in this cluster (default: the cluster that is written to).
-    #[arg(long, value_name = "HOST[:PORT]", requires = "create")]
+    #[arg(long, value_name = "HOST[:PORT]")]
     source: Option<String>,
     /// Check the input, show its columns and first records, and send nothing.
     #[arg(long)]
@@ -136,7 +138,7 @@ pub struct ProduceArguments {
     /// Skip the records that a failed run has written; its message names the point.
     #[arg(long, value_name = "POINT", value_parser = ResumePoint::parse, conflicts_with = "dry_run")]
     resume: Option<ResumePoint>,
-    /// Send records that the topic would not keep, without a prompt. A script or a pipe needs this for such records.
+    /// Send records that the topic would not keep, or copied keys to unusual partitions, without a prompt. A script or a pipe needs this.
     #[arg(short, long)]
     yes: bool,
     /// Omit the summary.
@@ -210,11 +212,10 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     }
 
     let is_delayed = arguments.delay.is_set();
-    let topics = if arguments.create {
-        Some(KnownTopics::new(client.admin(), source(&arguments, &client).await?, is_delayed))
-    } else {
-        None
-    };
+    let source = source(&arguments).await?;
+    let copied_keys = arguments.partition.is_none().then(|| CopiedKeys::new(client.admin(), source.clone()));
+    let source = source.unwrap_or_else(|| client.admin());
+    let topics = arguments.create.then(|| KnownTopics::new(client.admin(), source, is_delayed));
 
     let mut delaying = is_delayed.then(|| DelayingTopics::new(client.admin()));
     if is_checked_now && let Some(delaying) = &mut delaying {
@@ -259,6 +260,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
         delaying,
         encoders,
         checks,
+        copied_keys,
         earlier,
         has_outage,
         sent,
@@ -365,11 +367,11 @@ fn build_producer(arguments: &ProduceArguments, client: &Client) -> Result<Produ
     Ok(builder.build())
 }
 
-/// Connects to the cluster that copied records come from.
-async fn source(arguments: &ProduceArguments, client: &Client) -> Result<Admin, Failure> {
+/// Connects to the cluster that copied records come from, if the arguments name one.
+async fn source(arguments: &ProduceArguments) -> Result<Option<Admin>, Failure> {
     match &arguments.source {
-        Some(source) => Ok(arguments.connect.to(source).client().await?.admin()),
-        None => Ok(client.admin()),
+        Some(source) => Ok(Some(arguments.connect.to(source).client().await?.admin())),
+        None => Ok(None),
     }
 }
 
@@ -443,6 +445,8 @@ struct RecordSender<'a> {
     /// With a schema.
     encoders: Option<Encoders>,
     checks: TopicChecks<'a>,
+    /// `None` if the user has chosen the partitions, or has confirmed them.
+    copied_keys: Option<CopiedKeys>,
     earlier: EarlierRun,
     /// Whether the cluster has failed. Each further record would wait for it, and then be in doubt, too.
     has_outage: Arc<AtomicBool>,
@@ -482,12 +486,29 @@ impl RecordSender<'_> {
             let mut delivery = None;
             if !self.earlier.has_written(&record) {
                 self.check_age(&record, &source, &name).await?;
+                self.check_partition(&record, &source, &name).await?;
                 delivery = Some(self.producer.enqueue(record.into_record()).await.map_err(Box::new));
             }
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {
                 break;
             }
         }
+        Ok(())
+    }
+
+    /// Fails at a copied record whose key belongs into another partition. With `--yes`, it warns once.
+    async fn check_partition(&mut self, record: &CliRecord, source: &Source, name: &RecordName) -> Result<(), Failure> {
+        let Some(copied_keys) = &mut self.copied_keys else { return Ok(()) };
+        let Some(objection) = copied_keys.objection(record, source).await else { return Ok(()) };
+        if !self.arguments.yes {
+            return Err(Failure::Usage(format!(
+                "stopped before {name}: {objection}. Add -p -1 to choose partitions by key, with --partitioner if the \
+                 producers do not hash as Java does, or add --yes to keep the partition numbers"
+            )));
+        }
+
+        confirm::warn(&[objection]);
+        self.copied_keys = None;
         Ok(())
     }
 

@@ -27,9 +27,9 @@ struct KnownTopic {
 
 /// Where a record comes from.
 pub(super) struct Source {
-    topic: Arc<str>,
+    pub(super) topic: Arc<str>,
     /// Whether `consume` or kcat printed the record: they name offsets, people do not.
-    is_copied: bool,
+    pub(super) is_copied: bool,
 }
 
 impl Source {
