@@ -8,6 +8,7 @@ mod cell;
 mod columns;
 mod dialect;
 mod flags;
+mod header;
 mod notes;
 mod number;
 mod quotes;

@@ -7,6 +7,7 @@ use highwater_common::wording::count;
 use super::CsvOptions;
 use super::cell::{CellType, shown};
 use super::columns::{self, Column, Columns, Key};
+use super::header::HeaderCheck;
 use super::number::{DecimalMark, is_number, is_year};
 use super::rows::Rows;
 use super::schema::IfMissing;
@@ -29,6 +30,7 @@ pub(super) struct Survey<'a> {
     rows: Rows<'a>,
     names: Vec<String>,
     tallies: Vec<Tally>,
+    header_check: HeaderCheck,
     pub longest_row_bytes: usize,
 }
 
@@ -41,7 +43,8 @@ impl<'a> Survey<'a> {
             tallies.push(Tally::new(if options.flags.strings { Some(CellType::String) } else { by_schema }));
         }
 
-        let mut survey = Self { options, rows, names, tallies, longest_row_bytes: 0 };
+        let header_check = HeaderCheck::new(&rows.header);
+        let mut survey = Self { options, rows, names, tallies, header_check, longest_row_bytes: 0 };
         for (name, kind) in &options.flags.types {
             let index = survey.index_of(name)?;
             survey.tallies[index].declared = Some(*kind);
@@ -55,6 +58,7 @@ impl<'a> Survey<'a> {
             for (tally, cell) in self.tallies.iter_mut().zip(&self.rows.row) {
                 tally.add(cell, number);
             }
+            self.header_check.add(&self.rows.row);
             self.longest_row_bytes = self.longest_row_bytes.max(self.rows.row.as_slice().len());
         }
         Ok(())
@@ -137,16 +141,24 @@ impl<'a> Survey<'a> {
         ))
     }
 
+    /// Describes a cell of the header that looks like a value.
+    fn value_in_header(&self) -> Option<String> {
+        let header = &self.rows.header;
+        // A year may well head a column.
+        if let Some(number) = header.iter().map(str::trim).find(|name| is_number(name) && !is_year(name)) {
+            return Some(format!("the number {number}"));
+        }
+        let cell = &header[self.header_check.column_of_data?];
+        Some(format!("{}, which looks like the cells below it", shown(cell)))
+    }
+
     /// Returns what only the user can decide: a wrong guess would lose a row, count one twice or change a number.
     fn question(&self, mark: Option<DecimalMark>, separator: u8) -> Option<String> {
         let flags = &self.options.flags;
-        // A year may well head a column.
-        let number = self.rows.header.iter().map(str::trim).find(|name| is_number(name) && !is_year(name));
-        if let Some(number) = number.filter(|_| flags.header_row.is_none()) {
+        if let Some(value) = self.value_in_header().filter(|_| flags.header_row.is_none()) {
             let row = self.rows.header_row();
             return Some(format!(
-                "row {row} has the number {number}: add --header-row {row} if it is the header, \
-                 or --header-row 0 if there is none"
+                "row {row} has {value}: add --header-row {row} if it is the header, or --header-row 0 if there is none"
             ));
         }
         if let Some(question) =

@@ -201,6 +201,7 @@ fn a_row_of_totals_needs_a_flag() {
     rejects("a,b\nx,1\nTotal,1\n", "", "\"Total\" in row 3 suggests a row of totals");
     check("a,b\nx,1\nTotal,1\n", "--footer-rows 0", "{'a':'x','b':1}{'a':'Total','b':1}", "\"Total\" in row 3");
     check("a,b\nx,1\nTotal,1\n", "--footer-rows 1", "{'a':'x','b':1}", "");
+    rejects("a,b\nx,1\ny,2\nz,4\n,7\n", "", "the sum in row 5 suggests a row of totals");
     check("a\n0.1\n0.2\n4\n4.3\n", "", "{'a':0.1}{'a':0.2}{'a':4}{'a':4.3}", "row 5 may have totals");
 }
 
@@ -242,4 +243,21 @@ fn encodings_are_detected_or_named() {
 fn a_late_row_in_another_encoding_is_rejected() {
     let rows = format!("a\n{}", format!("{}ü\n", "x".repeat(1000)).repeat(140));
     rejects([rows.as_bytes(), b"M\xfcller\n"].concat(), "", "row 142 is not UTF-8");
+}
+
+/// A file without a header lost its first row, unless that had a number.
+#[test]
+fn a_first_row_that_looks_like_data_needs_a_flag() {
+    for (first, second) in [
+        ("2026-01-09", "2026-11-10"),
+        ("1/9/2026 8:30", "11/10/2026 12:00"),
+        ("ann@example.com", "bob@example.org"),
+        ("TRUE", "false"),
+        ("A-9", "A-10"),
+        ("https://a.example", "http://b.example/c"),
+    ] {
+        rejects(format!("Ann,{first}\nEve,\nBob,{second}\n"), "", "looks like the cells below it");
+    }
+    check("Ann,A-9\nBob,A-10\n", "--header-row 1", "{'Ann':'Bob','A-9':'A-10'}", "");
+    check("line1,2026-01-09,@type\nRoad 5,7,@a\n", "", "{'line1':'Road 5','2026-01-09':7,'@type':'@a'}", "");
 }

@@ -46,6 +46,8 @@ pub(super) struct Totals {
     sums: Vec<[Sum; 2]>,
     /// The number of the last row, if it has the sum of a column.
     summing_row: Option<u64>,
+    /// Whether the first cell of the last row is empty.
+    lacks_first_cell: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -62,6 +64,7 @@ impl Totals {
 
         self.rows += 1;
         self.summing_row = None;
+        self.lacks_first_cell = row.get(0).is_some_and(|cell| cell.trim().is_empty());
         if self.rows > SUMMED_ROWS {
             return;
         }
@@ -78,11 +81,15 @@ impl Totals {
         }
     }
 
-    /// Asks for a decision about rows with a label. A sum alone may be chance.
+    /// Asks for a decision about rows with a label, and about a last row with a sum and an empty first cell. A sum in a
+    /// complete row may be chance.
     pub(super) fn question(&self) -> Option<String> {
-        let first = self.labelled.first.as_ref()?;
+        let sign = match &self.labelled.first {
+            Some(label) => label.to_string(),
+            None => format!("the sum in row {}", self.summing_row.filter(|_| self.lacks_first_cell)?),
+        };
         Some(format!(
-            "{first} suggests a row of totals: skip the last rows with --footer-rows N, \
+            "{sign} suggests a row of totals: skip the last rows with --footer-rows N, \
              or send all with --footer-rows 0"
         ))
     }
