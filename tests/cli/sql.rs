@@ -42,6 +42,16 @@ fn the_script_reads_the_table_and_only_the_records_after_it() {
     assert_eq!(files, ["columns.parquet", "folder", "records-000001.parquet", "table.metadata.json"]);
 }
 
+/// `max(value)` returned JSON text, and nothing said where the field was.
+#[test]
+fn a_field_that_cannot_keep_its_name_is_named() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "sensors", "--create"], "{\"id\":1,\"value\":2}\n");
+    let (done, _) = sql(&broker, &["sensors", "--print"]);
+    assert_eq!(done.stderr.matches("is in the column").count(), 1, "{}", done.stderr);
+    assert!(done.stderr.contains("the field value is in the column value_2"), "{}", done.stderr);
+}
+
 #[test]
 fn records_that_do_not_fit_are_counted() {
     let broker = TestNode::start(&[]);

@@ -48,6 +48,14 @@ impl DeclaredColumn {
         &self.name
     }
 
+    /// Returns the key of the JSON object that the column holds, if the column has another name than that key.
+    pub fn renamed_key(&self) -> Option<&str> {
+        match &self.path[..] {
+            [key] if *key != self.name => Some(key),
+            _ => None,
+        }
+    }
+
     /// Whether the other column has the same values, in the same type or a wider one.
     pub fn can_become(&self, other: &Self) -> bool {
         let types = scalar_type(&self.outline).zip(scalar_type(&other.outline));

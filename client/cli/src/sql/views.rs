@@ -164,6 +164,9 @@ async fn read_topic(
     let mut source = Source { client, topic: topic.name.clone(), codec: None, retry };
     let format = choose_format(arguments, table, &mut source, folder).await?;
     let mut writer = writer(&format, table)?;
+    if table.is_none() {
+        name_renamed_fields(name, &format);
+    }
     watch_for_changes(arguments, &format, table, folder).await?;
 
     let from = match (table, arguments.from) {
@@ -215,6 +218,16 @@ async fn read_topic(
         folder.add_columns(&columns).map_err(|error| explained(error, arguments))?;
     }
     Ok((writer, missing))
+}
+
+/// Says where a JSON field is if another column has its name. A query for that name would get the other column.
+fn name_renamed_fields(topic: &str, format: &Format) {
+    let Format::Json(columns) = format else { return };
+    for column in columns {
+        if let Some(key) = column.renamed_key() {
+            eprintln!("highwater: {topic}: the field {} is in the column {}", escaped(key), escaped(column.name()));
+        }
+    }
 }
 
 /// Gives the source the codec that the format needs.
