@@ -81,3 +81,26 @@ fn a_verification_of_an_emptied_bucket_names_the_cure() {
     run(&broker, "restore --topic orders --as again --yes", "");
     assert_eq!(records(&broker, "again"), "0:a,");
 }
+
+/// A trim advised `--at TIME`, and a restore even for a topic that is not backed up.
+#[test]
+fn a_deletion_advises_only_a_restore_that_works() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[RARE_BACKUPS]);
+    run(&broker, "topic create unsaved -c remote.log.copy.disable=true", "");
+    for topic in ["unsaved", "orders"] {
+        run(&broker, &format!("produce {topic} --create"), "old\n");
+    }
+    run(&broker, "backup now", "");
+
+    for command in ["topic trim unsaved --offset end --yes", "topic delete unsaved --yes"] {
+        let advice = run(&broker, command, "").stderr;
+        assert!(!advice.contains("restore"), "{command}: {advice}");
+    }
+
+    let advice = run(&broker, "topic trim orders --offset end --no-backup --yes", "").stderr;
+    run(&broker, "backup now", "");
+    let command = advice.split('`').nth(1).and_then(|command| command.strip_prefix("highwater "));
+    run(&broker, &format!("{} --yes", command.unwrap_or_else(|| panic!("{advice}"))), "");
+    assert!(records(&broker, "NEW_NAME").contains("old"));
+}

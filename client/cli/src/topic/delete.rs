@@ -31,7 +31,12 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     let noun = if arguments.topics.all().len() == 1 { "topic" } else { "topics" };
     confirm::destruction(&format!("delete the {noun} {list} with all records"), arguments.yes)?;
     let client = arguments.connect.client().await?;
+    let mut backed_up = Vec::new();
     for name in &arguments.topics.all() {
+        if super::remote::has_backups(&client.admin(), name).await {
+            backed_up.push(name.clone());
+        }
+
         let mut object = json!({ "topic": name, "result": "deleted" });
         let mut sentence = format!("deleted topic {name}");
         if arguments.no_backup {
@@ -43,7 +48,8 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
         output::changed(arguments.json, &object, &sentence)?;
     }
 
-    let name = if arguments.topics.all().len() == 1 { &list } else { "NAME" };
-    super::remote::say_what_remains(&client.admin(), &format!("--topic {name}")).await;
+    for name in backed_up {
+        super::remote::say_how_to_restore(&format!("--topic {name}"));
+    }
     Ok(())
 }

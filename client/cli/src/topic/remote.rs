@@ -2,7 +2,7 @@
 
 use highwater_client::admin::{Admin, RemotePartition};
 use highwater_common::json::status;
-use highwater_common::silence::ANSWER_TIMEOUT;
+use highwater_common::remote::Remote;
 use highwater_common::units::{human_duration, human_size};
 use highwater_common::wording;
 use serde_json::{Value, json};
@@ -52,20 +52,19 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Says that deleted records can still be restored, if the cluster uses a bucket and this client may know that.
-pub(super) async fn say_what_remains(admin: &Admin, restore_flags: &str) {
-    let asking = async {
-        let controller = admin.describe_cluster().await?.controller;
-        admin.describe_remote_storage(controller, Some(&[]), true).await
-    };
-    if let Ok(Ok(storage)) = tokio::time::timeout(ANSWER_TIMEOUT, asking).await
-        && storage.bucket.is_some_and(|bucket| bucket.url.is_some())
-    {
-        eprintln!(
-            "records that were backed up can be restored within remote.delete.delay.ms (a day by default): `highwater restore \
-             {restore_flags}`. They may stay in the bucket for longer: see `highwater backup delete`"
-        );
-    }
+/// Whether the topic is backed up, as far as this client may know that.
+pub(super) async fn has_backups(admin: &Admin, name: &str) -> bool {
+    let Ok(topic) = admin.describe_topic(name).await else { return false };
+    let remote = Remote::of_topics(admin, &[topic]).await;
+    remote.partitions_of(name).any(|partition| partition.backup.is_some() && !partition.is_copy_disabled)
+}
+
+/// Prints the command that brings deleted records back from their backup.
+pub(super) fn say_how_to_restore(restore_flags: &str) {
+    eprintln!(
+        "records that were backed up can be restored within remote.delete.delay.ms (a day by default): `highwater restore \
+         {restore_flags}`. They may stay in the bucket for longer: see `highwater backup delete`"
+    );
 }
 
 fn upload_lag(partition: &RemotePartition) -> String {

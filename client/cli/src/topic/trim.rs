@@ -59,7 +59,8 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
         cuts.extend(offsets.iter().map(|[offset]| (*partition, *offset)));
     }
     let saved_at = if arguments.no_backup { None } else { back_up(&client.admin(), name, &cuts).await? };
-    let time = saved_at.map_or_else(|| "TIME".to_owned(), |ms| ms.to_string());
+    // Any backup after the trim lacks the records.
+    let restore_time = saved_at.unwrap_or_else(now_ms);
 
     let mut rows = Vec::new();
     let mut failed = 0;
@@ -79,7 +80,9 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
         }
         rows.push(vec![partition.to_string(), output::or_dash(start)]);
     }
-    super::remote::say_what_remains(&client.admin(), &format!("--topic {name} --as NEW_NAME --at {time}")).await;
+    if super::remote::has_backups(&client.admin(), name).await {
+        super::remote::say_how_to_restore(&format!("--topic {name} --as NEW_NAME --at {restore_time}"));
+    }
     if !arguments.json {
         output::table(&["PARTITION", "LOG-START"], &rows)?;
     }
