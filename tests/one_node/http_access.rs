@@ -51,7 +51,12 @@ fn without_logins_other_hosts_get_what_http_open_says() {
         assert_eq!(remote.get(SESSION).json(reading)["may_change"] == true, writing == 200);
         let answer = remote.post(WRITE, "{}").json(writing);
         assert_eq!(answer.to_string().contains("HIGHWATER_HTTP__OPEN=all"), writing == 403, "{answer}");
-        remote.get("/metrics").bytes(200);
+
+        // The Kafka port listens on loopback, so only HTTP could show the names to another host.
+        let names_topic = |caller: &Caller| {
+            String::from_utf8_lossy(caller.get("/metrics").bytes(200).as_ref()).contains("topic=\"t\"")
+        };
+        assert_eq!((names_topic(&local), names_topic(&remote)), (true, reading == 200), "{open}");
     }
 }
 

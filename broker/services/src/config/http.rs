@@ -88,6 +88,11 @@ impl Config {
         self.listeners.iter().any(|listener| listener.login.is_some() || listener.needs_certificate())
     }
 
+    /// Whether no other host can reach a Kafka listener of this node.
+    pub fn listens_only_on_loopback(&self) -> bool {
+        super::listeners::are_on_loopback(&self.listeners)
+    }
+
     /// Whether the `Host` of a request is an address, or a name that no other site can point at this node.
     pub fn is_own_host(&self, header: &str) -> bool {
         let Some((host, _)) = address::split(&header.to_lowercase()) else { return false };

@@ -42,13 +42,14 @@ async fn viewer(port: &Port, request: &Parts) -> Result<Viewer, HttpError> {
     }
 
     let Some(shell) = port.started.get() else { return Ok(Viewer::Stranger) };
-    if !shell.config.identifies_clients() {
+    // Such a node shows the same names to every caller on its Kafka port.
+    if !shell.config.identifies_clients() && !shell.config.listens_only_on_loopback() {
         return Ok(Viewer::Client(Arc::new(Session::anonymous(remote(request).address.ip()))));
     }
     match Caller::identify(request, port, true).await {
         Ok(caller) => Ok(Viewer::Client(caller.session)),
         // Otherwise a wrong password would show only as empty charts.
-        Err(error) if request.headers.contains_key(AUTHORIZATION) => Err(error),
+        Err(error) if shell.config.identifies_clients() && request.headers.contains_key(AUTHORIZATION) => Err(error),
         Err(_) => Ok(Viewer::Stranger),
     }
 }

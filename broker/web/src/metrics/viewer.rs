@@ -13,7 +13,7 @@ use super::aggregation::Label;
 /// The caller of `/metrics`.
 #[derive(Clone)]
 pub(crate) enum Viewer {
-    /// A caller without a login, on a node whose clients need one. It sees no names, whatever the ACLs allow.
+    /// A caller that neither the Kafka port nor the other HTTP routes serve. It sees no names, whatever the ACLs allow.
     Stranger,
     /// A user, or `ANONYMOUS` on a node without logins.
     Client(Arc<Session>),
