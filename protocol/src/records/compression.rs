@@ -5,6 +5,7 @@ use std::io::{Read, Write};
 use bytes::{Bytes, BytesMut};
 
 use super::batch::{BatchHeader, HEADER_BYTES, RecordsError};
+use super::gzip::GzipReader;
 use super::lz4::{self, Lz4Reader};
 use super::memory::{self, ReservedMemory, UNRESERVED_BYTES, reserve};
 use super::snappy::LongBlock;
@@ -294,21 +295,32 @@ pub(super) fn decompressed_length(codec: Compression, bytes: &[u8], limit: usize
 
 /// Decompresses while it is read. Fails once the output exceeds `limit` bytes.
 pub(super) struct Decompressor<'a> {
-    source: Box<dyn Read + 'a>,
+    source: Source<'a>,
     left: usize,
     limit: usize,
 }
 
+/// The reader of a codec.
+enum Source<'a> {
+    Gzip(Box<GzipReader<'a>>),
+    Other(Box<dyn Read + 'a>),
+}
+
 impl<'a> Decompressor<'a> {
     pub(super) fn new(codec: Compression, bytes: &'a [u8], limit: usize) -> Result<Self, RecordsError> {
-        let source: Box<dyn Read + 'a> = match codec {
-            Compression::None => Box::new(bytes),
-            Compression::Gzip => Box::new(flate2::bufread::MultiGzDecoder::new(bytes)),
-            Compression::Snappy => Box::new(SnappyReader::new(bytes, limit)?),
-            Compression::Lz4 => Box::new(Lz4Reader::new(bytes)?),
-            Compression::Zstd => Box::new(ZstdReader::new(bytes)?),
+        let source = match codec {
+            Compression::None => Source::Other(Box::new(bytes)),
+            Compression::Gzip => Source::Gzip(Box::new(GzipReader::new(bytes))),
+            Compression::Snappy => Source::Other(Box::new(SnappyReader::new(bytes, limit)?)),
+            Compression::Lz4 => Source::Other(Box::new(Lz4Reader::new(bytes)?)),
+            Compression::Zstd => Source::Other(Box::new(ZstdReader::new(bytes)?)),
         };
         Ok(Self { source, left: limit, limit })
+    }
+
+    /// Whether the bytes read so far come from more than one gzip member.
+    pub(super) fn has_several_gzip_members(&self) -> bool {
+        matches!(&self.source, Source::Gzip(gzip) if gzip.has_several_members())
     }
 
     /// Returns how many bytes were read so far.
@@ -324,7 +336,10 @@ impl<'a> Decompressor<'a> {
 
 impl Read for Decompressor<'_> {
     fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
-        let count = self.source.read(to)?;
+        let count = match &mut self.source {
+            Source::Gzip(gzip) => gzip.read(to)?,
+            Source::Other(reader) => reader.read(to)?,
+        };
         self.check_room_for(count).map_err(std::io::Error::other)?;
         self.left -= count;
         Ok(count)

@@ -22,6 +22,7 @@ pub mod borrowed;
 pub mod builder;
 pub mod compression;
 pub mod filter;
+mod gzip;
 pub mod layout;
 mod lz4;
 pub mod marker;

@@ -81,6 +81,11 @@ impl<'a> RecordStream<'a> {
         self.decompressor.output_bytes()
     }
 
+    /// Whether the records read so far come from more than one gzip member. librdkafka reads only the first.
+    pub fn has_several_gzip_members(&self) -> bool {
+        self.decompressor.has_several_gzip_members()
+    }
+
     /// Moves to the next record. Returns `None` after the last one.
     pub fn advance(&mut self) -> Result<Option<Outline>, RecordsError> {
         self.skip_record()?;

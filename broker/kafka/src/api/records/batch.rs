@@ -84,7 +84,7 @@ pub(super) fn prepare(
     };
 
     // The size of the records was checked above, and correct offsets may add a few bytes to it.
-    if check.has_wrong_offsets {
+    if check.has_wrong_offsets || check.has_several_gzip_members {
         if work_limit == WorkLimit::Small {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
@@ -135,6 +135,7 @@ mod tests {
     use highwater_core::config::describe::BrokerSettings;
     use highwater_protocol::records::batch::{validate, verify_crc};
     use highwater_protocol::records::builder::BatchBuilder;
+    use highwater_protocol::records::compression::compress;
     use highwater_protocol::records::record::Record;
 
     use super::*;
@@ -216,6 +217,23 @@ mod tests {
         assert!(prepared(small.clone(), &packs, WorkLimit::Small).is_none());
         let (_, header, _) = prepared(small, &packs, WorkLimit::Turn).expect("is done");
         assert_eq!(header.compression(), Ok(Compression::Zstd));
+    }
+
+    /// Consumers with librdkafka got only the records of the first member.
+    #[test]
+    fn several_gzip_members_become_one() {
+        let plain = batch(Compression::None, &[WALL, WALL + 1], WALL + 1);
+        let (first, second) = plain[HEADER_BYTES..].split_at(5);
+        let members = [first, second].map(|part| compress(Compression::Gzip, None, part).expect("compresses"));
+        let usual = batch(Compression::Gzip, &[WALL, WALL + 1], WALL + 1);
+        let mut sent = BytesMut::from(&[&usual[..HEADER_BYTES], &members.concat()].concat()[..]);
+        let length = i32::try_from(sent.len() - 12).expect("is short");
+        sent[8..12].copy_from_slice(&length.to_be_bytes());
+        // This also computes the CRC.
+        stamp_max_timestamp(&mut sent, Timestamp(WALL + 1));
+
+        let (stored, ..) = prepared(sent, &[], WorkLimit::Turn).expect("is done");
+        assert_eq!(stored, usual);
     }
 
     /// A producer of such batches on two topics held both threads of a node for seconds.
