@@ -123,3 +123,26 @@ fn earlier_backups_go_only_with_consent() {
     fails(&broker, USAGE, "cluster config --set remote.delete.delay.ms=1s", "this deletes earlier backups");
     run(&broker, "cluster config --set remote.delete.delay.ms=1h", "");
 }
+
+/// After partitions were added, most tombstones went to another partition than their values, which stayed for ever.
+#[test]
+fn a_compacted_topic_with_records_gets_partitions_only_with_consent() {
+    let broker = TestNode::start(&[]);
+    for topic in ["keyed", "empty"] {
+        run(&broker, &format!("topic create {topic} -p 1 -c cleanup.policy=compact"), "");
+    }
+    run(&broker, "topic create plain -p 1", "");
+    for topic in ["keyed", "plain"] {
+        fill(&broker, topic);
+    }
+
+    for command in ["topic add-partitions keyed --to 2", "topic alter keyed --partitions 2"] {
+        fails(&broker, USAGE, command, "tombstones no longer remove");
+    }
+    let plan = run(&broker, "apply - --dry-run", "[topics.keyed]\npartitions = 2\n").stderr;
+    assert!(plan.contains("keyed is compacted"), "{plan}");
+
+    for command in ["keyed --to 2 --yes", "empty --to 2", "plain --to 2"] {
+        assert!(run(&broker, &format!("topic add-partitions {command}"), "").stderr.ends_with("has 2 partitions\n"));
+    }
+}

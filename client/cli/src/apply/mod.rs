@@ -133,6 +133,9 @@ async fn warn_of_side_effects(admin: &Admin, changes: &[ClusterChange]) {
     for change in changes {
         match &change.step {
             Step::AlterSettings(resource, settings) => alterations.push((resource, &settings[..])),
+            Step::AddPartitions { topic, .. } => {
+                confirm::warn(cleanup::added_partitions_warning(admin, topic).await.as_slice());
+            }
             Step::CreateAcl(acl) => acls.push(acl.clone()),
             Step::AddMember(change) | Step::RemoveMember(change) => memberships.push(change.clone()),
             _ => {}

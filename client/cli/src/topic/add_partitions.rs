@@ -1,12 +1,12 @@
 //! `topic add-partitions`: adds partitions to a topic.
 
-use highwater_common::{units, wording};
+use highwater_common::{cleanup, units, wording};
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicName;
-use crate::output;
+use crate::{confirm, output};
 
 /// Arguments of `topic add-partitions`.
 #[derive(clap::Args, Clone, Debug)]
@@ -20,6 +20,9 @@ pub struct AddPartitionsArguments {
     /// Check the request without adding partitions.
     #[arg(long)]
     dry_run: bool,
+    /// Add partitions to a compacted topic that has records, without a prompt. A script needs this for such a topic.
+    #[arg(short, long)]
+    yes: bool,
     /// Print a JSON object.
     #[arg(long)]
     json: bool,
@@ -45,7 +48,15 @@ pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure
         Some(total) => total,
         None => i32::try_from(count).unwrap_or(i32::MAX).saturating_add(arguments.count.num.unwrap_or(0)),
     };
-    client.admin().create_partitions(name, total, arguments.dry_run).await?;
+
+    let admin = client.admin();
+    admin.create_partitions(name, total, true).await?;
+    let warning = cleanup::added_partitions_warning(&admin, name).await;
+    confirm::deletion(warning.as_slice(), &format!("add partitions to {name}"), arguments.yes || arguments.dry_run)?;
+    if !arguments.dry_run {
+        admin.create_partitions(name, total, false).await?;
+    }
+
     let object = json!({ "topic": name, "partitions": total, "result": "changed", "dry_run": arguments.dry_run });
     let sentence = format!(
         "{name} {} {}",

@@ -23,7 +23,7 @@ pub struct AlterArguments {
     /// Check the changes without making them.
     #[arg(long)]
     dry_run: bool,
-    /// Confirm a change that deletes records, without a prompt. A script needs this for such a change.
+    /// Confirm a change that deletes records or moves compacted keys, without a prompt. A script needs this for such a change.
     #[arg(short, long)]
     yes: bool,
     /// Print JSON, one object per topic.
@@ -64,6 +64,7 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
         let resource = ConfigResource::Topic(name.clone());
         if let Some(total) = partitions {
             admin.create_partitions(name, total, true).await?;
+            warnings.extend(cleanup::added_partitions_warning(&admin, name).await);
         }
         if !changes.is_empty() {
             check_names(&client, &resource, &changes).await?;

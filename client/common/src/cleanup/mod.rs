@@ -2,6 +2,7 @@
 //!
 //! Invariant: what cannot be counted gets a warning, too.
 
+mod added_partitions;
 mod backups;
 mod count;
 mod settings;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use highwater_client::admin::{Admin, ConfigChange, ConfigResource};
 use highwater_client::{Error, Result, Topic};
 
+pub use self::added_partitions::added_partitions_warning;
 use self::count::Tightening;
 pub use self::settings::Cleanup;
 use self::settings::{Layers, SETTINGS};

@@ -73,7 +73,7 @@ function Partitions({ topic, details, throughput }: Props & { throughput: Throug
         min={partitions.length + 1}
         max={1_000_000}
         required
-        hint="Partitions cannot be removed again, and new records of a key may go to another partition than its old ones."
+        hint="Partitions cannot be removed again, and new records of a key may go to another partition than its old ones. In a compacted topic, the old value of such a key stays for ever, even after a tombstone."
       />
     </FormAction>
   );
