@@ -454,6 +454,7 @@ fn a_copy_does_not_misplace_keys() {
     for (node, topic) in [(&broker, "wide"), (&other_cluster, "t")] {
         let done = node.run(&["produce", topic, "--input", "json"], &records);
         assert!(done.code == USAGE && done.stderr.contains("Add -p -1"), "{}", done.stderr);
+        assert!(done.stderr.contains("move it back with `highwater group reset`"), "{}", done.stderr);
     }
     assert_eq!(broker.consumed(&["wide"]), "");
 
@@ -465,4 +466,18 @@ fn a_copy_does_not_misplace_keys() {
     broker.ok(&["produce", "t", "--input", "json"], &records);
     let confirmed = other_cluster.ok(&["produce", "t", "--input", "json", "--yes"], &records);
     assert_eq!(confirmed.stderr.matches("warning").count(), 1, "{}", confirmed.stderr);
+}
+
+/// A job that was due in an hour ran at once, because the target of its copy ignored the delay.
+#[test]
+fn a_copy_keeps_the_delays_of_its_records() {
+    let broker = TestNode::start(&[]);
+    broker.ok(&["produce", "jobs", "--create", "--delay", "1h"], "later\n");
+    broker.ok(&["topic", "create", "plain"], "");
+    let records = broker.consumed(&["jobs"]);
+
+    let done = broker.run(&["produce", "plain", "--input", "json"], &records);
+    assert!(done.code == ERROR && done.stderr.contains("would deliver the records at once"), "{}", done.stderr);
+    assert_eq!(broker.consumed(&["plain"]), "");
+    broker.ok(&["produce", "copy", "--input", "json", "--create"], &records);
 }

@@ -9,7 +9,7 @@ use highwater_client::{Header, Kind};
 use highwater_common::position::instant;
 use highwater_common::record::CliRecord;
 use highwater_common::units;
-use highwater_protocol::queue::DELIVER_AT;
+use highwater_protocol::queue::{DELIVER_AT, deliver_at};
 
 use crate::failure::Failure;
 use crate::{acl, now_ms};
@@ -53,6 +53,11 @@ impl Delay {
         let delay_ms = i64::try_from(self.delay?.as_millis()).unwrap_or(i64::MAX);
         Some(now_ms().saturating_add(delay_ms))
     }
+}
+
+/// Whether the header of a record names a delivery time in the future.
+pub(super) fn is_due_later(record: &CliRecord) -> bool {
+    matches!(deliver_at(&record.headers), Ok(Some(due_ms)) if due_ms > now_ms())
 }
 
 /// The topics that are known to hold records back.

@@ -56,6 +56,10 @@ const MAX_SHOWN_FAILURES: u64 = 10;
 /// The argument that stands for the topic that each record names.
 const OWN_TOPIC: &str = "-";
 
+/// What a failed run says about a pipe, because a group counts a record as done once it has left the pipe.
+const READ_AHEAD_ADVICE: &str = "if the input came from `consume --group` or `--share`, that group has passed records that \
+    were not written: move it back with `highwater group reset` before you run the command again";
+
 const EXAMPLES: &str = "\
 Examples:
   # Send each line as a record
@@ -217,8 +221,8 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let source = source.unwrap_or_else(|| client.admin());
     let topics = arguments.create.then(|| KnownTopics::new(client.admin(), source, is_delayed));
 
-    let mut delaying = is_delayed.then(|| DelayingTopics::new(client.admin()));
-    if is_checked_now && let Some(delaying) = &mut delaying {
+    let mut delaying = DelayingTopics::new(client.admin());
+    if is_checked_now && is_delayed {
         delaying.check(&topic.as_ref().into()).await?;
     }
 
@@ -253,6 +257,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let reporter = DelayReporter { producer: producer.clone(), progress, reported: None };
     let report = tokio::spawn(collect_deliveries(waiting, reporter, tracker, Arc::clone(&has_outage)));
 
+    let may_read_group = arguments.input == InputKind::Json && files.iter().any(|records| !records.file.is_regular());
     let sender = RecordSender {
         arguments: &arguments,
         producer: &producer,
@@ -277,6 +282,9 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     report.print(&arguments)?;
     if (read.is_err() || report.failed > 0) && (report.may_have_written || arguments.resume.is_some()) {
         eprintln!("highwater: {}", report.tracker.advice());
+    }
+    if (read.is_err() || report.failed > 0) && may_read_group {
+        eprintln!("highwater: {READ_AHEAD_ADVICE}");
     }
     read?;
     report.result()
@@ -440,8 +448,7 @@ struct RecordSender<'a> {
     producer: &'a Producer,
     /// With `--create`.
     topics: Option<KnownTopics>,
-    /// With a delay.
-    delaying: Option<DelayingTopics>,
+    delaying: DelayingTopics,
     /// With a schema.
     encoders: Option<Encoders>,
     checks: TopicChecks<'a>,
@@ -476,8 +483,9 @@ impl RecordSender<'_> {
                 if let Some(topics) = &mut self.topics {
                     topics.prepare(&record.topic, record.partition, &source).await?;
                 }
-                if let Some(delaying) = &mut self.delaying {
-                    delaying.check(&record.topic).await?;
+                let copies_delay = source.is_copied && !self.arguments.yes && delay::is_due_later(&record);
+                if self.arguments.delay.is_set() || copies_delay {
+                    self.delaying.check(&record.topic).await?;
                 }
                 if let Some(encoders) = &mut self.encoders {
                     encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
