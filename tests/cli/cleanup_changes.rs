@@ -146,3 +146,14 @@ fn a_compacted_topic_with_records_gets_partitions_only_with_consent() {
         assert!(run(&broker, &format!("topic add-partitions {command}"), "").stderr.ends_with("has 2 partitions\n"));
     }
 }
+
+/// A user who could change the cluster's retention, but saw no topics, deleted all their records without a question.
+#[test]
+fn a_default_for_hidden_topics_changes_only_with_consent() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let broker = TestNode::start(&[authorizer, ("allow.everyone.if.no.acl.found", "true")]);
+    run(&broker, "produce secret --create", "a\n");
+    run(&broker, "acl allow ann describe topic:secret --yes", "");
+
+    fails(&broker, USAGE, "cluster config --set log.retention.ms=30", "1 topic that you may not describe");
+}

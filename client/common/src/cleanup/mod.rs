@@ -55,6 +55,8 @@ async fn compare(admin: &Admin, alterations: &[Alteration<'_>], now_ms: i64) -> 
     }
     let topics = affected_topics(admin, alterations).await?;
     let mut warnings = BTreeSet::new();
+    warnings.extend(hidden_topics_warning(admin, alterations).await?);
+
     let mut by_broker: BTreeMap<i32, Vec<&Topic>> = BTreeMap::new();
     for topic in &topics {
         let brokers = deciding_brokers(topic, alterations);
@@ -107,6 +109,27 @@ async fn affected_topics(admin: &Admin, alterations: &[Alteration<'_>]) -> Resul
         })
     });
     Ok(topics)
+}
+
+/// Warns if a changed default applies to topics that this client may not describe. The log directories name them too.
+async fn hidden_topics_warning(admin: &Admin, alterations: &[Alteration<'_>]) -> Result<Option<String>> {
+    if alterations.iter().all(|(resource, _)| matches!(resource, ConfigResource::Topic(_))) {
+        return Ok(None);
+    }
+
+    let cluster = admin.describe_cluster().await?;
+    let mut hidden = BTreeSet::new();
+    for broker in cluster.brokers.iter().filter(|broker| !cluster.fenced.contains(&broker.id)) {
+        let replicas = admin.describe_log_dirs(broker.id).await?.into_iter().flat_map(|dir| dir.replicas);
+        // The internal topics do not follow the defaults.
+        hidden.extend(replicas.map(|replica| replica.topic).filter(|topic| !topic.starts_with("__")));
+    }
+    for topic in admin.list_topics().await? {
+        hidden.remove(&topic.name);
+    }
+
+    let topics = wording::count(hidden.len(), "topic");
+    Ok((!hidden.is_empty()).then(|| format!("this may delete records of {topics} that you may not describe")))
 }
 
 /// Each broker may have defaults of its own. Those of the leaders count, and those of an altered broker as soon as it leads.
