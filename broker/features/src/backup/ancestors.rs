@@ -82,7 +82,7 @@ impl Restore {
         newer.extend(in_descendants.iter().flatten().cloned());
         report.warn_about(
             "newer_backup",
-            "These backups have newer records than this one. You may want one of them instead",
+            "These backups have records that this cluster's newest backup lacks. You may want one of them instead",
             newer,
         );
         in_descendants.map(drop)

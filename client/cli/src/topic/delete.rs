@@ -31,12 +31,8 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     let noun = if arguments.topics.all().len() == 1 { "topic" } else { "topics" };
     confirm::destruction(&format!("delete the {noun} {list} with all records"), arguments.yes)?;
     let client = arguments.connect.client().await?;
-    let mut backed_up = Vec::new();
     for name in &arguments.topics.all() {
-        if super::remote::has_backups(&client.admin(), name).await {
-            backed_up.push(name.clone());
-        }
-
+        let has_backups = super::remote::has_backups(&client.admin(), name).await;
         let mut object = json!({ "topic": name, "result": "deleted" });
         let mut sentence = format!("deleted topic {name}");
         if arguments.no_backup {
@@ -46,10 +42,9 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
             object["warning"] = warning.into();
         }
         output::changed(arguments.json, &object, &sentence)?;
-    }
-
-    for name in backed_up {
-        super::remote::say_how_to_restore(&format!("--topic {name}"));
+        if has_backups {
+            super::remote::say_how_to_restore(&format!("--topic {name}"));
+        }
     }
     Ok(())
 }
