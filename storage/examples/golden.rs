@@ -70,7 +70,7 @@ fn strip(dir: &Path, lengths: &Path) -> Done {
     Ok(())
 }
 
-/// Returns the length of its last segment at the time of the sync.
+/// Writes the log `first`, and returns the length of its last segment at the time of the sync.
 fn first(store: &Store) -> Result<u64, Box<dyn Error>> {
     let mut log = store.create_log("first", &snapshot(0, 0, 0))?;
     own(&mut log, FrameKind::Noop, 1, b"")?;

@@ -1,4 +1,9 @@
-//! Small files that are replaced as a whole: write a temporary file, sync, rename, sync the directory.
+//! Small files that are replaced as a whole.
+//!
+//! A crash during a write in place can leave a mix of old and new bytes. So [`write()`] fills a temporary file, fsyncs
+//! it, renames it over the old one, and fsyncs the directory. A CRC detects later damage.
+//!
+//! Invariant: after a crash during [`write()`], a reader finds the complete old content or the complete new content.
 //!
 //! ```text
 //! 0  "HWAF"        4 bytes

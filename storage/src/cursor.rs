@@ -1,8 +1,8 @@
-//! A position in a segment, with what the frame there must be.
+//! A position in a segment, with the offset and index that the frame there must have.
 
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset};
 
-/// Where to start reading frames: a position, and what the frame there must be.
+/// A position in a segment from which to read frames, with the offset, index and term expected there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Cursor {
     pub(crate) position: u64,

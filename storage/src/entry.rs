@@ -1,5 +1,10 @@
-//! The encoding of an entry: a batch of records, or an internal frame that begins with the same 17 bytes of layout as a
-//! batch.
+//! The encoding of a log entry.
+//!
+//! Consumers get record batches straight from the segment file, but Raft also needs entries without records, such as
+//! membership changes. So a batch is stored in Kafka's format, and every other entry is an *internal frame*. Its first
+//! 17 bytes have the layout of a batch header, so one scan finds the boundaries of both.
+//!
+//! Invariant: an internal frame consumes a Raft index, but no offset of its own. Its layout is:
 //!
 //! ```text
 //!  0  next offset     i64   the offset of the next record; the frame has none itself
@@ -52,7 +57,7 @@ pub enum Frame<'a> {
     Batch(BatchHeader, &'a [u8]),
     /// An internal entry.
     Internal {
-        /// Its purpose.
+        /// The purpose of the internal frame.
         kind: FrameKind,
         /// The entry's id.
         id: EntryId,
@@ -68,7 +73,7 @@ pub enum Frame<'a> {
 pub struct LogEntry {
     /// The entry's id.
     pub id: EntryId,
-    /// Its bytes, exactly as in the segment.
+    /// The entry's bytes, exactly as in the segment.
     pub frame: Bytes,
 }
 

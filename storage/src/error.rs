@@ -37,7 +37,7 @@ pub enum StorageError {
     Misuse {
         /// Which log.
         log: String,
-        /// Why.
+        /// What is wrong with the request.
         reason: String,
     },
     /// The log, or the journal, is offline after an earlier failure. This process does not try again.
@@ -51,7 +51,7 @@ pub enum StorageError {
     /// The journal is on another disk, and does not fit its data directory.
     #[error("the journal {} {reason}. If that is not possible, see \"A lost journal\" in docs/operate/journal.md", path.display())]
     WrongJournal {
-        /// Its folder.
+        /// The journal's folder.
         path: PathBuf,
         /// What is wrong, and what to do.
         reason: String,
@@ -69,7 +69,7 @@ pub enum StorageError {
         path: PathBuf,
         /// The position of the frame.
         position: u64,
-        /// What is unknown about it.
+        /// The field whose value this version does not know.
         what: String,
     },
     /// A file has a format that this version cannot read.
@@ -106,8 +106,8 @@ impl StorageError {
     }
 }
 
-/// Returns `None` for records that nobody can read, which are their producer's affair. A lack of memory says nothing about
-/// them, and is an error.
+/// Maps an error about malformed records to `None`, since only their producer is at fault. A lack of memory stays an
+/// error.
 pub(crate) fn if_readable<T>(read: Result<T, RecordsError>) -> Result<Option<T>, StorageError> {
     match read {
         Err(RecordsError::NoMemory(message)) => Err(StorageError::NoMemory(message)),

@@ -43,11 +43,11 @@ const INDEX_BYTES: usize = 64 << 20;
 /// A journal file.
 #[derive(Clone, Debug)]
 pub struct JournalFile {
-    /// Its path.
+    /// The path of the journal file.
     pub path: PathBuf,
-    /// Its length.
+    /// The file's length in bytes.
     pub length: u64,
-    /// Its records, in order.
+    /// The file's valid records, in order.
     pub records: Vec<JournalRecord>,
     /// Where the last valid record is followed by an invalid one of the same lap.
     pub torn: Option<u64>,
@@ -56,17 +56,17 @@ pub struct JournalFile {
 /// A journal record.
 #[derive(Clone, Debug)]
 pub struct JournalRecord {
-    /// Its position in the file.
+    /// The record's position in its file.
     pub position: u64,
-    /// Its length, including padding.
+    /// The record's length in bytes, including padding.
     pub length: u64,
-    /// Identifies this use of the file.
+    /// The random id of this use of the journal file. Files are reused, and records with another lap are stale.
     pub lap: u64,
-    /// Its sequence number, across all files.
+    /// The record's sequence number, which ascends across all journal files.
     pub sequence: u64,
-    /// Records below this sequence number no longer count.
+    /// Recovery no longer needs the records below this sequence number.
     pub needed_from: u64,
-    /// The lap of the next file.
+    /// The random id (lap) that the records of the next journal file will carry.
     pub next_lap: u64,
     /// The highest log id so far.
     pub newest_log: u64,
@@ -79,32 +79,32 @@ pub struct JournalRecord {
 /// A journal and what it says of every log.
 #[derive(Debug)]
 pub struct JournalReport {
-    /// Its files, by name.
+    /// The journal's files, sorted by name.
     pub files: Vec<JournalFile>,
     /// Files that cannot be read.
     pub failed: Vec<StorageError>,
-    /// The result of replaying the others.
+    /// The result of replaying the readable journal files.
     pub replay: Replay,
 }
 
 /// A segment, read completely.
 #[derive(Clone, Debug)]
 pub struct SegmentReport {
-    /// Its path.
+    /// The path of the segment file.
     pub path: PathBuf,
     /// The offset in the file name.
     pub base_offset: Offset,
-    /// Its length.
+    /// The file's length in bytes.
     pub length: u64,
     /// Where the valid entries end.
     pub end: u64,
-    /// The index of its first entry.
+    /// The Raft index of the segment's first entry.
     pub first_index: Index,
-    /// The index after its last entry.
+    /// The Raft index after the segment's last entry.
     pub next_index: Index,
-    /// The offset after its last record.
+    /// The offset after the segment's last record.
     pub next_offset: Offset,
-    /// Its terms, each with the first index and the next offset at that point.
+    /// The segment's terms, each with its first index and the next offset at that point.
     pub terms: Vec<(LeaderEpoch, Index, Offset)>,
     /// Batches of records.
     pub batches: u64,
@@ -116,7 +116,7 @@ pub struct SegmentReport {
     pub max_timestamp: Option<i64>,
     /// The first invalid position, and the reason.
     pub bad: Option<(u64, String)>,
-    /// Its index file.
+    /// Whether the segment's index file exists and matches it.
     pub index: IndexState,
 }
 
@@ -125,19 +125,19 @@ pub struct SegmentReport {
 pub enum IndexState {
     /// There is no index file.
     Absent,
-    /// It matches the part of the segment that it covers.
+    /// The index file matches the part of the segment that it covers.
     Agrees {
-        /// Bytes of the segment that it covers.
+        /// Bytes of the segment that the index covers.
         covers: u64,
         /// The number of rows.
         rows: usize,
     },
-    /// It is intact, but the segment has invalid entries within the covered part.
+    /// The index file is intact, but the segment has invalid entries within the covered part.
     NotCompared {
-        /// Bytes of the segment that it covers.
+        /// Bytes of the segment that the index covers.
         covers: u64,
     },
-    /// It is unusable. The node rebuilds it.
+    /// The index file is unusable. The node rebuilds it.
     Bad {
         /// The position in the index file.
         position: u64,
@@ -149,20 +149,20 @@ pub enum IndexState {
 /// One entry of a segment.
 #[derive(Clone, Copy, Debug)]
 pub struct SegmentEntry<'a> {
-    /// Its position in the file.
+    /// The entry's position in the segment file.
     pub position: u64,
     /// The entry's id.
     pub id: EntryId,
     /// The decoded frame.
     pub frame: Frame<'a>,
-    /// All its bytes.
+    /// The entry's complete encoded frame.
     pub bytes: &'a [u8],
 }
 
 /// An index file, not compared with its segment.
 #[derive(Clone, Debug)]
 pub struct IndexReport {
-    /// Bytes of the segment that it covers.
+    /// Bytes of the segment that the index covers.
     pub covers: u64,
     /// The index of the segment's first entry.
     pub first_index: Index,
@@ -424,7 +424,8 @@ fn compare(index: &WholeIndex, content: &crate::segment::SegmentContent) -> Inde
     IndexState::Bad { position: 0, reason: reason.to_owned() }
 }
 
-/// Compares a row of an index with the segment's. Its timestamp counts only up to the position `timed_upto`.
+/// Compares a row of an index file with the one computed from the segment. Timestamps are compared only up to the
+/// position `timed_upto`.
 fn is_same_row(indexed: &Row, actual: &Row, timed_upto: u64) -> bool {
     if indexed.position <= timed_upto {
         return indexed == actual;

@@ -1,7 +1,12 @@
-//! The segments of one log. The owner appends and trims; other threads sync it and save snapshots.
+//! One log: a sequence of segments, with a single writer.
 //!
-//! [`Log`] has one owner, which holds the lock of its replica. Readers and the flusher use [`LogHandle`] and
-//! [`crate::reader::LogReader`] and never wait for the owner.
+//! Appends must not wait for an fsync or a slow reader. So a log has three interfaces to one shared state. [`Log`]
+//! belongs to the *owner*, which holds the lock of its replica, and appends, truncates and trims. An append only writes
+//! to the page cache, and collects a [`Change`] for the next flush. [`LogHandle`] lets the flusher and maintenance sync
+//! the log, and [`crate::reader::LogReader`] reads it. Neither takes the replica's lock.
+//!
+//! Invariants: each entry is checked to continue the log in index, term and offset before it is written. After a failed
+//! write or fsync, the log is offline and accepts no more writes.
 
 mod ages;
 mod start_point;
@@ -54,7 +59,7 @@ pub enum HeaderTimestamps {
 /// An active segment that has records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ActiveSegment {
-    /// Its length.
+    /// The segment's length in bytes.
     pub bytes: u64,
     /// The timestamp of the first batch that has one.
     pub first_timestamp: Option<Timestamp>,
@@ -63,18 +68,18 @@ pub struct ActiveSegment {
 }
 
 impl ActiveSegment {
-    /// The milliseconds from its first timestamp to another one; 0 if it has none.
+    /// The milliseconds from the segment's first timestamp to `timestamp`; 0 if it has none.
     pub fn ms_until(&self, timestamp: Timestamp) -> i64 {
         self.first_timestamp.map_or(0, |first| timestamp.0.saturating_sub(first.0))
     }
 
-    /// The milliseconds from its first timestamp to its highest.
+    /// The milliseconds from the segment's first timestamp to its highest.
     pub fn span_ms(&self) -> i64 {
         self.max_timestamp.map_or(0, |newest| self.ms_until(newest))
     }
 }
 
-/// A log as its single owner sees it.
+/// The writing side of a log. It has a single owner, which appends, truncates and trims.
 pub struct Log {
     pub(crate) shared: Arc<SharedLog>,
     pub(crate) changes: Vec<Change>,
@@ -100,7 +105,7 @@ impl Log {
         Self { shared: Arc::new(shared), changes: Vec::new(), last }
     }
 
-    /// The same log for its next owner.
+    /// Creates a new writer for an open log whose previous owner has dropped it.
     pub(crate) fn with_new_owner(log: &LogHandle) -> Self {
         Self { shared: Arc::clone(&log.0), changes: Vec::new(), last: log.0.state.read().last }
     }
@@ -202,7 +207,7 @@ impl Log {
         })?
     }
 
-    /// The first index of the segment that has this many later ones.
+    /// Returns the first Raft index of the segment that is followed by `later_segments` others.
     pub fn first_index_before_last(&self, later_segments: usize) -> Option<Index> {
         self.shared.state.read().segments.all().iter().nth_back(later_segments).map(|segment| segment.first_index)
     }
@@ -436,7 +441,7 @@ impl LogHandle {
         self.0.note_failure(done)
     }
 
-    /// Takes a step ahead of [`Self::sync`], which reports all errors.
+    /// Starts or awaits the write-back of the active segment's dirty pages. The next [`Self::sync`] reports any error.
     pub(crate) fn write_back(&self, step: WriteBack) {
         let newest = self.0.state.read().segments.active().cloned();
         if let Some(segment) = newest.filter(|segment| !segment.dirty().is_empty()) {
@@ -479,12 +484,12 @@ impl LogHandle {
         loaded.iter().for_each(|segment| segment.repair_index());
     }
 
-    /// The bytes of index rows that its active segment holds in memory.
+    /// The bytes of index rows that the log's active segment holds in memory.
     pub(crate) fn row_bytes(&self) -> usize {
         self.0.state.read().segments.active().map_or(0, |active| active.row_bytes())
     }
 
-    /// Moves the index rows of its active segment to their file, now or at the next sync.
+    /// Moves the index rows of the log's active segment to their file, now or at the next sync.
     pub(crate) fn spill_rows(&self) {
         // A log is not deleted while this is held.
         let _alone = self.0.syncing.lock();

@@ -1,4 +1,11 @@
-//! The directory of a log. It is created and deleted in such a way that it never looks like a log with missing files.
+//! Creates, replaces and deletes the directory of a log.
+//!
+//! Each of these changes several files, and recovery would take a half-finished directory for a damaged log. So a
+//! directory is filled and synced under a temporary name (`.new`, `.received`) and then renamed, and it is renamed
+//! (`.gone`) before it is emptied. Recovery cleans up the temporary names. Where overlayfs rejects the rename, a log
+//! that the journal has dropped is deleted in place, with its id last.
+//!
+//! Invariant: a crash never leaves a live log's directory half created, half deleted, or with the files of two logs.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -84,7 +91,8 @@ pub(crate) fn create(
         .context("sync the directory", logs)
 }
 
-/// Takes back the name of a new log that has failed, because the next attempt needs it. That one reports it if this fails too.
+/// Renames a log's directory back to its temporary name after a failed creation, so that a retry can use the name. If
+/// this fails too, the retry reports it.
 fn free_name(disk: &dyn Disk, logs: &Path, name: &str, temporary: &Path) {
     drop(disk.rename(&logs.join(name), temporary));
 }

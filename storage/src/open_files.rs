@@ -1,8 +1,10 @@
-//! The open segment files and cached indices of a store. When too many files are open, those unused for longest are
-//! closed.
+//! The cache of a store's open segment files.
 //!
-//! A file with unsynced bytes is synced before it is closed, because closing its descriptor would lose a write-back
-//! error.
+//! A store may have more segments than the process has file descriptors. So each segment has a [`Slot`] that opens its
+//! file on demand, and above a limit the clock algorithm closes files that were not used recently.
+//!
+//! Invariant: a file with unsynced bytes is fsynced before it is closed, because closing its descriptor would lose a
+//! write-back error (safety rule 5). If that fsync fails, the slot keeps the error and returns it on the next use.
 
 mod fd_limit_disk;
 
@@ -22,7 +24,7 @@ use crate::error::{Context, StorageError};
 use crate::index::cache::IndexCache;
 use crate::parallel::map_in_parallel;
 
-/// How many slots to look at for each new one, so that opening a file takes the same time however many are open.
+/// How many open files are checked for eviction each time one is opened, so that opening takes constant time.
 const SLOTS_TO_CHECK: usize = 8;
 /// How many files with unsynced bytes to sync and close at once.
 const CLOSED_AT_ONCE: usize = 64;
@@ -35,9 +37,10 @@ pub(crate) struct OpenFiles {
     files: Arc<SegmentFiles>,
     pub(crate) indexes: IndexCache,
     pub(crate) queue: DiskQueue,
-    /// Advances when old trust expires; see `segment/trust.rs`.
+    /// A counter that advances periodically, so that bytes verified earlier are verified again before `sendfile`; see
+    /// `segment/trust.rs`.
     trust_round: AtomicU64,
-    /// No file counts as written before this time, in ms since 1970.
+    /// Lower bound for the modification times of files, in ms since 1970. Earlier times are raised to it.
     pub(crate) earliest_file_time: AtomicI64,
 }
 
@@ -48,10 +51,10 @@ pub(crate) struct SegmentFiles {
     closing: Mutex<()>,
 }
 
-/// Open things that can be opened again at any time, up to a limit.
+/// A size-limited cache of open files, which can be reopened at any time.
 struct FileCache<T: ?Sized> {
     limit: AtomicUsize,
-    /// A clock queue: a slot that was used since its last turn stays for another round.
+    /// The eviction order (clock algorithm): a slot that was used since its last check gets a second chance.
     queue: Mutex<VecDeque<Weak<Slot<T>>>>,
     /// The length of the queue at which it is pruned next.
     prune_at: AtomicUsize,
@@ -62,8 +65,8 @@ pub(crate) struct Slot<T: ?Sized> {
     open: Mutex<Option<Arc<T>>>,
     is_used: AtomicBool,
     is_dirty: AtomicBool,
-    /// Odd from the beginning of a write until the segment knows the new bytes. The file may be closed only while this
-    /// is even.
+    /// A counter that is odd from the beginning of a write until the segment has recorded the new bytes. The file may
+    /// be closed only while it is even.
     writes: AtomicU64,
     /// Held during a sync. Of two syncs of one file at once, only one would get the error.
     syncing: Mutex<()>,
@@ -216,7 +219,7 @@ impl<T: ?Sized> FileCache<T> {
         self.prune_at.store((2 * queue.len()).max(LEAST_PRUNED_SLOTS), Ordering::Relaxed);
     }
 
-    /// How many are open above this share of the limit.
+    /// Returns by how many the open files exceed `numerator / denominator` of the limit.
     fn excess(&self, numerator: usize, denominator: usize) -> usize {
         self.queue.lock().len().saturating_sub(self.limit() * numerator / denominator)
     }
@@ -303,7 +306,7 @@ impl<T: ?Sized> Slot<T> {
         }
     }
 
-    /// Whether nothing is lost with the slot: it has neither unsynced bytes nor the error of a sync.
+    /// Whether the slot can be dropped safely: it has neither unsynced bytes nor the error of an fsync.
     pub(crate) fn may_be_dropped(&self) -> bool {
         !self.is_needed_open() && self.failure.get().is_none()
     }
@@ -343,7 +346,7 @@ impl Slot<dyn DiskFile> {
         file.sync_data()
     }
 
-    /// Takes a step ahead of [`Self::sync`], which then returns its error.
+    /// Starts or awaits the write-back of a range. The next [`Self::sync`] returns any error.
     pub(crate) fn write_back(&self, step: WriteBack, range: Range<u64>) {
         // A closed file is synced.
         let Some(file) = self.open.lock().clone() else { return };
@@ -389,7 +392,7 @@ mod tests {
 
     type Slots = Vec<(Arc<Slot<dyn DiskFile>>, PathBuf)>;
 
-    /// The closing of a file got the error of a write-back, while a flush had the same file in its hands.
+    /// Closing a file consumed a write-back error while a flush was about to sync the same file.
     #[test]
     fn a_sync_reports_the_error_that_closing_has_got() {
         let (disk, files, slots) = files(1);

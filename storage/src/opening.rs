@@ -1,5 +1,11 @@
-//! Opens the logs of a data directory at startup. Each log is recovered on its own: one that fails goes offline, keeps
-//! its journal entries, and does not affect the others.
+//! Opens the logs of a data directory at startup.
+//!
+//! One unreadable log must not keep the others from starting, and thousands of logs must not cost one fsync each. So
+//! logs are recovered independently and in parallel, and many are made durable by one sync of the file system. A log
+//! that fails goes offline.
+//!
+//! Invariant: the journal's copy of a log's entries is dropped only once its segments are durable. Otherwise the new
+//! journal repeats those entries (safety rules 6 and 7).
 
 use std::collections::BTreeMap;
 use std::path::Path;

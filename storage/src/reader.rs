@@ -1,4 +1,13 @@
-//! Reads a log without its owner, up to a limit that the caller gives.
+//! Reads a log by offset or timestamp, without the lock of its replica.
+//!
+//! A fetch needs whole batches within a byte limit, from a log that is appended to, trimmed and compacted meanwhile. A
+//! read finds its bounds from the segment's sparse index and the frame headers, and returns a [`Slice`]: a range of one
+//! file, which the caller can send without copying. The slice keeps that file open, so it stays readable after the
+//! segment is deleted.
+//!
+//! The log does not know what is committed. The caller passes that limit, such as the high watermark.
+//!
+//! Invariant: a slice has only whole batches of one segment, and never exposes an internal frame.
 
 mod entries;
 mod slice;
@@ -39,7 +48,7 @@ pub struct LogReader(Arc<SharedLog>);
 /// What a reader wants to know about transactions: Kafka's `isolation.level`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Isolation {
-    /// Nothing.
+    /// The reader needs no information about transactions.
     ReadUncommitted,
     /// The reader needs to know which transactions among the returned batches were aborted.
     ReadCommitted,
@@ -49,20 +58,20 @@ pub enum Isolation {
 struct FirstBatch {
     segment: Arc<Segment>,
     start: Cursor,
-    /// The position after it.
+    /// The position after the batch.
     end: u64,
-    /// The offset after it.
+    /// The offset after the batch.
     next: Offset,
 }
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TimedRecord {
-    /// Its offset.
+    /// The record's offset.
     pub offset: Offset,
-    /// Its timestamp.
+    /// The record's timestamp.
     pub timestamp: Timestamp,
-    /// The term in which it was written.
+    /// The term in which the record was written.
     pub epoch: LeaderEpoch,
 }
 
@@ -82,7 +91,8 @@ impl LogReader {
     /// `None` if there is nothing to return. With [`Isolation::ReadCommitted`], `below` must not be above the last stable
     /// offset.
     ///
-    /// A read below [`Self::first_offset`] begins there. Whoever must not skip records compares the two afterwards.
+    /// A read below [`Self::first_offset`] begins there. A caller that must not skip records compares `from` with that
+    /// offset afterwards.
     pub fn read(
         &self,
         from: Offset,
@@ -138,7 +148,8 @@ impl LogReader {
         Ok(batch.map(|batch| batch.start.index))
     }
 
-    /// Returns the start of a batch from which on the log has at least so many bytes, as late as the index allows.
+    /// Returns the offset of a batch from which on the log has at least `bytes` bytes, as late as the sparse index
+    /// allows.
     pub fn offset_keeping(&self, mut bytes: u64) -> Result<Option<Offset>, StorageError> {
         for segment in self.segments_from(self.first_offset()).iter().rev() {
             let end = segment.overview().end;
@@ -234,7 +245,7 @@ impl LogReader {
         self.0.state.read().terms.at_offset(offset)
     }
 
-    /// Returns the terms of some offsets, each with the first of them that it has.
+    /// Returns the terms within a range of offsets, each with its first offset in that range.
     pub fn epochs_of(&self, offsets: Range<Offset>) -> Vec<(LeaderEpoch, Offset)> {
         let state = self.0.state.read();
         let terms = state.terms.terms();
@@ -266,12 +277,12 @@ impl LogReader {
         trimmed.filter_map(|pair| pair[0].load().file().ok()).collect()
     }
 
-    /// The total length of its segments.
+    /// The total length of the log's segments.
     pub fn bytes(&self) -> u64 {
         self.0.state.read().segments.all().iter().map(|segment| segment.overview().end).sum()
     }
 
-    /// The number of its segments.
+    /// The number of the log's segments.
     pub fn segment_count(&self) -> usize {
         self.0.state.read().segments.all().len()
     }
@@ -330,7 +341,8 @@ fn read_with(
     Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next, aborted: Vec::new() }))
 }
 
-/// Returns all batches of these offsets without a look into the file, if they are among the last ones and fit.
+/// Returns the batches of these offsets without reading the file, if they are among the segment's newest and fit into
+/// `max_bytes`.
 fn read_tail(segment: Arc<Segment>, offsets: Range<Offset>, max_bytes: usize) -> Result<Option<Slice>, StorageError> {
     let Some(Range { start: position, end }) = segment.content.read().find_in_tail(offsets.clone()) else {
         return Ok(None);

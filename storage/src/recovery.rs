@@ -1,10 +1,14 @@
-//! Recovers one log after a stop or crash: applies the journal's changes to the segment files, then reads the rest of
-//! the segments.
+//! Recovers one log after a stop or crash.
+//!
+//! The segment files may lack flushed entries, and may end with torn bytes or with entries that a truncation has
+//! replaced. Recovery applies the journal's changes to the files, and then reads the rest of the segments.
 //!
 //! If the files did not yet hold everything that replay writes, then whatever follows belongs to another history and is
 //! truncated. Otherwise entries after the journal's last one are kept as long as they are contiguous and pass their
 //! CRC. Everything kept above the checkpoint is written again and synced, because the page cache may show bytes that a
 //! failed sync never stored. Damage below the durable watermark is reported, and the files stay unchanged.
+//!
+//! Invariant: everything that recovery keeps is durable before Raft sees it (safety rule 7).
 //!
 //! All that this module reads comes from the disk. So a contradiction is damage, and never a failed assertion.
 
@@ -53,7 +57,7 @@ pub(crate) fn recover(
     Ok(recovered)
 }
 
-/// Same as [`recover`], without making the log durable. Do that before using it.
+/// Recovers the log in a directory, but does not make it durable. The caller has to do that before using it.
 pub(crate) fn recover_unsynced(
     open_files: &Arc<OpenFiles>,
     dir: &Path,

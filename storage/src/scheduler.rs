@@ -1,4 +1,7 @@
 //! What a store needs of the process that runs it: a clock, and a way to block a thread without holding up other work.
+//!
+//! Disk calls block, and a node makes them on async workers, but this crate has no async code and no clock. So it
+//! announces each call that may block to a [`Scheduler`], which can first move the thread's other tasks elsewhere.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -6,11 +9,11 @@ use std::time::Duration;
 /// Why a thread may block.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Blocking {
-    /// It uses the page cache, which usually takes microseconds, and sometimes waits for the disk.
+    /// The thread uses the page cache, which usually takes microseconds, and sometimes waits for the disk.
     PageCache,
-    /// It reads from the device, or syncs.
+    /// The thread reads from the device, or fsyncs.
     Device,
-    /// It waits for a lock whose holder is blocked.
+    /// The thread waits for a lock whose holder is blocked.
     Lock,
 }
 
@@ -32,7 +35,7 @@ impl dyn Scheduler {
     }
 }
 
-/// For commands and simulations: a thread has no other tasks, and the disk takes no time.
+/// A scheduler for commands and simulations. It runs blocking work directly, and its clock stays at zero.
 #[derive(Debug)]
 pub struct PlainThreads;
 

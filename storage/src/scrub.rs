@@ -1,6 +1,11 @@
-//! Verifies sealed segments in the background, so that damage is found before anyone reads the data.
+//! Verifies sealed segments in the background.
 //!
-//! Bytes in the page cache are checked there. Others are read from the device and then dropped from the cache.
+//! Old segments may go unread for months, so damage could stay unnoticed until the other replicas are lost too. A
+//! cursor walks through all logs, a budget of bytes at a time, and checks every frame and index page. A damaged log
+//! goes offline, and a damaged index is rebuilt.
+//!
+//! Bytes in the page cache are checked there. Others are read from the device and then dropped from the cache, so that
+//! they do not displace recent records.
 
 use std::sync::{Arc, Weak};
 

@@ -1,5 +1,9 @@
 //! One segment file, and what is known of its entries.
 //!
+//! A log has to grow at its end and shrink at its start, so it is split into files that can be deleted whole. A segment
+//! is a sequence of frames, and nothing else. Its terms, index rows and timestamps are derived from these frames as
+//! they are appended or read. Only the newest segment is *active* and takes appends; the others are *sealed*.
+//!
 //! Invariant: `synced <= end`; rows and internal frames ascend by position; every byte below `end` belongs to a
 //! complete frame. The first 17 bytes of a batch are not covered by its CRC. They are checked against the previous
 //! frame instead: each frame has to continue where that one ends.
@@ -45,7 +49,7 @@ use crate::terms::Terms;
 pub(crate) const ROW_EVERY: u64 = 4096;
 /// After a frame of this size, the next read fetches only a header.
 const BIG_FRAME: usize = 16 * 1024;
-/// The size of that read, and of the first one of a walk.
+/// The size of a read that only needs a frame header: the first read of a scan, and the one after a large frame.
 const HEADER_READ_BYTES: usize = 1024;
 
 pub(crate) struct Segment {
@@ -62,7 +66,7 @@ pub(crate) struct Segment {
     pub(crate) trust: Arc<Mutex<Trust>>,
     /// Where the last write-back ended.
     written_back: AtomicU64,
-    /// Since when its records wait for compaction, once that was asked.
+    /// The time since which the segment's records have waited for compaction. Computed on first use.
     pub(crate) waiting_since: OnceLock<Timestamp>,
 }
 
@@ -74,11 +78,11 @@ pub(crate) struct SegmentContent {
     pub(crate) next_offset: Offset,
     pub(crate) next_index: Index,
     timestamps: SegmentTimestamps,
-    /// Where each term of its entries begins.
+    /// Where each term begins in this segment.
     pub(crate) terms: Terms,
     pub(crate) synced: u64,
     pub(crate) is_sealed: bool,
-    /// Whether it has lost its name, or is about to.
+    /// Whether the segment's file was deleted or replaced, or is about to be.
     is_replaced: bool,
     index: SegmentIndex,
     tail: Tail,
@@ -177,7 +181,7 @@ impl Segment {
         Some(segment)
     }
 
-    /// An empty segment with the same name, to replace this one.
+    /// Returns an empty segment with the same name, which compaction fills to replace this one.
     pub(crate) fn empty_copy(&self, file: Arc<dyn DiskFile>) -> Self {
         Self::new(Arc::clone(&self.files), self.path.clone(), self.base_offset, self.first_index, Some(file))
     }
@@ -234,7 +238,7 @@ impl Segment {
         content.end - content.synced
     }
 
-    /// A position in this segment, as the journal names it.
+    /// Returns a position in this segment in the form that the journal stores.
     pub(crate) fn position_at(&self, position: u64) -> SegmentPosition {
         SegmentPosition { segment: self.first_index, base_offset: self.base_offset, position: Position(position) }
     }
@@ -244,14 +248,14 @@ impl Segment {
         self.content.read().synced > position
     }
 
-    /// Whether it has unsynced bytes, or is sealed and waits for the index that a sync writes.
+    /// Whether the segment has unsynced bytes, or is sealed and waits for the index that a sync writes.
     pub(crate) fn needs_sync(&self) -> bool {
         let content = self.content.read();
         content.synced < content.end || content.needs_index()
     }
 
-    /// Called after a sync. A sealed segment gets its index and is closed. An active one gets an index of what is there so
-    /// far, if it is long or its rows have to leave the memory.
+    /// Writes the index after a sync. A sealed segment gets its final index and is closed. An active one gets an index
+    /// if it is long, or if its rows exceed the memory budget.
     pub(crate) fn after_sync(&self) {
         let (is_sealed, is_due) = {
             let content = self.content.read();
@@ -265,7 +269,7 @@ impl Segment {
         }
     }
 
-    /// The cursor of its first frame.
+    /// Returns the cursor of the segment's first frame.
     pub(crate) fn start(&self) -> Cursor {
         first_cursor(self.base_offset, self.first_index)
     }
@@ -275,7 +279,8 @@ impl Segment {
         self.slot.close();
     }
 
-    /// Appends frames. On failure, none of them counts.
+    /// Appends frames to the file, and returns the position of the first. After a failure, none of them is part of the
+    /// segment.
     pub(crate) fn write(&self, frames: &[&[u8]]) -> Result<u64, StorageError> {
         self.slot.begin_writing();
         let file = self.file()?;
@@ -288,7 +293,7 @@ impl Segment {
         Ok(start)
     }
 
-    /// Syncs its file.
+    /// Fsyncs the segment's file.
     pub(crate) fn sync_file(&self) -> Result<(), StorageError> {
         self.slot.sync(self.file()?.as_ref()).context("sync", &self.path)
     }
@@ -315,7 +320,7 @@ impl Segment {
         self.read_in(self.file()?.as_ref(), position, length)
     }
 
-    /// Reads bytes from its file, which the caller has open.
+    /// Reads bytes from the segment's file, which the caller has open.
     pub(crate) fn read_in(&self, file: &dyn DiskFile, position: u64, length: usize) -> Result<Bytes, StorageError> {
         let mut bytes = vec![0; length];
         let read = self.fill(file, &mut bytes, position)?;
@@ -323,8 +328,8 @@ impl Segment {
         Ok(Bytes::from(bytes))
     }
 
-    /// Returns the checked bytes of a frame, of which a walk has shown this much. Fails if a large one does not fit into the free
-    /// memory.
+    /// Returns the complete, verified bytes of a frame of which a scan has read `shown`. Fails if a large frame does
+    /// not fit into the free memory.
     pub(crate) fn whole_frame(&self, found: &FrameAt<'_>, shown: &[u8]) -> Result<Bytes, StorageError> {
         let bytes = if shown.len() == found.total {
             Bytes::copy_from_slice(shown)
@@ -483,7 +488,7 @@ impl SegmentContent {
         self.add_frame_with_timestamp(position, total, id, frame, cheap_max_timestamp(frame, total));
     }
 
-    /// Same as [`Self::add_frame`], with the highest timestamp of its records if that is known.
+    /// Adds a frame of `total` bytes at `position`, with the highest timestamp of its records if that is known.
     pub(crate) fn add_frame_with_timestamp(
         &mut self,
         position: u64,

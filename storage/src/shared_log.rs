@@ -1,4 +1,11 @@
-//! What the owner of a log, its readers and the flusher share: the segments, and how far they are durable.
+//! The state that the owner of a log, its readers and the flusher share: the segments, and how far they are durable.
+//!
+//! An fsync is slow, so it runs without the lock of this state, while the owner appends and truncates. A sync first
+//! notes the end of the log, then fsyncs the segments and their directory, and returns that end as the checkpoint. If a
+//! truncation came in between, the same positions may hold other bytes, so the sync starts again.
+//!
+//! Invariants: a checkpoint covers only durable bytes, in files with durable names (safety rule 4). A segment is
+//! trimmed only if a journalled checkpoint covers it.
 
 mod compaction_progress;
 
@@ -23,11 +30,11 @@ use crate::terms::Terms;
 pub struct SegmentInfo {
     /// The offset in the file name.
     pub base_offset: Offset,
-    /// The offset after its last record.
+    /// The offset after the segment's last record.
     pub next_offset: Offset,
-    /// The index of its first entry.
+    /// The Raft index of the segment's first entry.
     pub first_index: Index,
-    /// Its length in bytes.
+    /// The segment's length in bytes.
     pub bytes: u64,
     /// The highest timestamp as far as it is known. [`LogHandle::ages`](crate::log::LogHandle::ages) returns it for
     /// certain.
@@ -36,16 +43,16 @@ pub struct SegmentInfo {
     pub sealed: bool,
 }
 
-/// What all logs of a data directory add up.
+/// Totals that all logs of a data directory share.
 #[derive(Clone)]
 pub(crate) struct AllLogs {
-    /// Their unsynced bytes.
+    /// The unsynced bytes of all logs.
     pub(crate) unsynced: Arc<AtomicU64>,
     pub(crate) segments: Arc<StoreSegments>,
 }
 
 impl AllLogs {
-    /// For a log that is only checked, and belongs to no store.
+    /// Returns separate totals for a log that is only inspected, and belongs to no store.
     pub(crate) fn apart() -> Self {
         Self { unsynced: Arc::default(), segments: StoreSegments::new(1, usize::MAX / 2) }
     }
@@ -67,7 +74,7 @@ pub(crate) struct SharedLog {
     /// This log's share of the data directory's unsynced bytes. It excludes the bytes that a start found in a damaged
     /// log, which are never marked as synced.
     counted: AtomicU64,
-    /// Its dirty bytes when they were last counted, and all that was appended since.
+    /// The log's dirty bytes when they were last counted, plus all that was appended since.
     pub(crate) dirty_estimate: AtomicU64,
     /// The last index covered by a durable checkpoint record; 0 after a truncation until the next checkpoint.
     pub(crate) checkpointed_index: AtomicU64,
@@ -156,7 +163,7 @@ impl SharedLog {
         done
     }
 
-    /// The most dirty bytes that it can have, apart from an append that runs. Takes no lock.
+    /// An upper bound for the log's dirty bytes, apart from an append in progress. Takes no lock.
     pub(crate) fn most_dirty_bytes(&self) -> u64 {
         self.dirty_estimate.load(Ordering::Relaxed).min(self.counted.load(Ordering::Acquire))
     }

@@ -1,4 +1,4 @@
-//! Snapshots of a log's machine: one small file each, named by the index of the last entry included.
+//! Snapshots of a log's machine: one atomic file each, named by the index of the last entry included.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::atomic_file;
 use crate::disk::{Disk, remove_if_there};
 use crate::error::{Context, StorageError};
 
-/// A bit that no index has.
+/// A bit that marks the number of a temporary snapshot file. No Raft index is large enough to have it.
 const UNFINISHED: u64 = 1 << 63;
 
 /// The state of a machine as of an entry, with the members of its Raft group.

@@ -1,5 +1,12 @@
 //! A data directory: its logs, their shared journal, and background maintenance.
 //!
+//! The logs share one disk and one journal, so whatever affects more than one of them goes through the [`Store`]:
+//! flushes, checkpoints, creating, replacing and deleting logs, and the limits on unsynced bytes and free space. The
+//! store only reports those limits, and its callers apply the backpressure.
+//!
+//! Invariants: journal records are written and fsynced one at a time, and none after a failed one. A log learns of a
+//! checkpoint only once its record is durable. Log ids are never reused.
+//!
 //! ```text
 //! journal/0000000000.journal …               or a link to another disk, see [`Place`]
 //! logs/<name>/log.meta                      the log's id
@@ -109,7 +116,7 @@ impl Default for Options {
 pub struct OpenedStore {
     /// The store.
     pub store: Arc<Store>,
-    /// Its logs.
+    /// The store's logs after recovery.
     pub logs: Vec<OpenedLog>,
     /// Logs that the journal knows but that have no readable directory. The journal keeps their entries until
     /// [`Store::forget`] is called, so a directory that is moved back is complete again after the next start.
@@ -158,17 +165,17 @@ pub struct Store {
     options: Options,
     journal: Mutex<Journal>,
     place: Mutex<Place>,
-    /// Copies of what `place` says, because that is locked while it is written.
+    /// The journal's directory. It is copied here because the journal's location is locked during disk writes.
     journal_dir: PathBuf,
     has_journal_apart: bool,
-    /// A copy, because the journal is locked while it is written.
+    /// The length of new journal files. It is copied here because the journal is locked during disk writes.
     journal_file_bytes: u64,
     /// Held while a journal record is written and synced: one at a time.
     flushing: Mutex<()>,
     /// Checkpoints of the last flush, for the next record.
     deferred: Mutex<Vec<LogChanges>>,
     sync_threads: SyncThreads,
-    /// A flush must not wait behind the syncs of maintenance, so those have threads of their own.
+    /// The threads for the fsyncs of maintenance. They are separate so that a flush never queues behind them.
     background_threads: SyncThreads,
     /// The sequence number of the journal's newest durable record.
     durable_sequence: AtomicU64,
@@ -180,7 +187,7 @@ pub struct Store {
     logs: RwLock<BTreeMap<LogId, LogHandle>>,
     next_log: AtomicU64,
     all_logs: AllLogs,
-    /// The count of added bytes at which the disk is full, by the last measurement.
+    /// The value of the disk queue's `added_bytes` at which the disk will be full, according to the last measurement.
     full_at: AtomicU64,
     total: AtomicU64,
     journal_free: AtomicU64,
@@ -190,12 +197,12 @@ pub struct Store {
     no_room_at: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
-    /// Only used if the journal has a disk of its own.
+    /// The queue of background work on the journal's disk. Only used if the journal has a disk of its own.
     journal_queue: DiskQueue,
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
-    /// Deleted logs whose directories could not be removed, and may be in the way of new ones.
+    /// Deleted logs whose directories could not be removed, and may collide with new logs of the same name.
     left_behind: Mutex<BTreeSet<String>>,
 }
 
@@ -475,7 +482,7 @@ impl Store {
         if record.is_empty() { Ok(()) } else { self.write_journal_locked(&record) }
     }
 
-    /// Same as [`Store::write_journal`]; the caller holds the `flushing` lock.
+    /// Writes one journal record and fsyncs it. The caller holds the `flushing` lock.
     fn write_journal_locked(&self, changes: &[LogChanges]) -> Result<(), StorageError> {
         assert!(self.flushing.is_locked(), "journal records are written one at a time");
         if let Some(reason) = self.journal_failure.get() {
@@ -540,7 +547,7 @@ impl Store {
     }
 
     /// Whether the unsynced bytes or the journal files that wait for checkpoints are near their limit. Callers should
-    /// then reserve the remaining room for low-rate producers.
+    /// then reserve the remaining capacity for low-rate producers.
     pub fn nears_unsynced_limit(&self) -> bool {
         let limit = self.options.unsynced_limit_bytes;
         self.full_journal_files.load(Ordering::Relaxed) >= FULL_JOURNAL_FILES
@@ -552,7 +559,8 @@ impl Store {
         &self.files.queue
     }
 
-    /// The queue of the disk that flushes wait for: the same one, unless the journal has a disk of its own.
+    /// The queue of the journal's disk, which flushes wait for. It is the data directory's queue unless the journal has
+    /// a disk of its own.
     pub fn journal_queue(&self) -> &DiskQueue {
         if self.has_journal_apart { &self.journal_queue } else { self.disk_queue() }
     }

@@ -15,7 +15,7 @@ use crate::parallel::work_through;
 
 type Synced = Result<Checkpoint, StorageError>;
 
-/// The threads. They end when this is dropped.
+/// A pool of threads that fsync logs in parallel. They end when it is dropped.
 pub(crate) struct SyncThreads {
     most: usize,
     threads: Mutex<Vec<Sender<Job>>>,
@@ -27,7 +27,7 @@ struct Work {
     next: AtomicUsize,
 }
 
-/// A thread's share in some work.
+/// Asks a thread to help with a list of logs to sync, and says where to send the results.
 struct Job {
     work: Arc<Work>,
     results: Sender<Vec<(usize, Synced)>>,

@@ -1,5 +1,8 @@
 //! The index and offset at which each term of a log begins.
 //!
+//! Raft asks for the term of an index, and Kafka clients for the leader epoch of an offset. Terms change rarely, so a
+//! short list in memory answers both without reading the disk.
+//!
 //! Invariant: terms ascend, and so do their first indices and offsets.
 
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};

@@ -16,9 +16,9 @@ pub struct Failure {
     pub kind: FailureKind,
     /// Only the cause. The caller adds what it was doing.
     pub text: String,
-    /// The server's name for it, or empty.
+    /// The server's error code, or empty.
     pub code: String,
-    /// Is missing if there was no answer.
+    /// The HTTP status; `None` if there was no response.
     pub(crate) status: Option<StatusCode>,
 }
 
@@ -31,7 +31,7 @@ pub enum FailureKind {
     Exists,
     /// The object is shorter than it should be.
     Damaged,
-    /// The credentials are wrong, or lack a right.
+    /// The credentials are wrong, or lack a permission.
     Denied,
     /// Anything else. The request may have had its effect, and another try may succeed.
     Failed,

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-/// How long a request may take with all its tries, and how much longer for each MiB in it or in its answer.
+/// Timeout of a bucket request with all its retries. It grows with each MiB of the request or response.
 pub(crate) const BUCKET_REQUEST_TIME: Duration = Duration::from_secs(20);
 pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
-/// The pauses before its further tries. Some stores take only one write a second for each key.
+/// The backoff before each retry of a bucket request. Some stores accept only one write a second for each key.
 pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 /// How long the bucket may take for work on a whole object or folder, such as a copy.
 pub const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
-/// How often to look whether a copy is complete that the server has only begun.
+/// How often to poll whether an asynchronous copy on the server is complete.
 pub(crate) const BUCKET_COPY_CHECK: Duration = Duration::from_secs(1);
 /// Most objects of one listing. A server that repeats its pages would never end it.
 pub(crate) const BUCKET_LISTED_OBJECTS: usize = 10_000_000;
@@ -19,5 +19,5 @@ pub const BUCKET_OBJECT_BYTES: usize = 1 << 30;
 pub(crate) const BUCKET_ERROR_BYTES: usize = 64 * 1024;
 /// A file of an upload to a folder is deleted once nobody has written to it for this long.
 pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
-/// How often such a file is renamed into a folder that deletions keep removing.
+/// How often to try renaming a staged file into a folder that concurrent deletions keep removing.
 pub(crate) const BUCKET_RENAME_TRIES: usize = 5;

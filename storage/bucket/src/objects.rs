@@ -1,4 +1,9 @@
-//! The objects below a prefix, in S3 or in Azure. Every request may arrive more than once.
+//! The objects below a prefix, in S3 or in Azure.
+//!
+//! Servers that speak S3 differ in the requests that they accept. If one rejects an upload or a bulk deletion as
+//! unsupported, a second client with other options repeats the request, and is used from then on if it succeeds.
+//!
+//! Failed requests are retried, so every request may arrive more than once.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,23 +18,23 @@ use tokio::time::Instant;
 use crate::failure::{Failure, FailureKind};
 use crate::limits::{BUCKET_COPY_CHECK, BUCKET_LISTED_OBJECTS, BUCKET_SLOW_TIME};
 
-/// The code of a copy that the server goes on with after its answer.
+/// The error code for a copy that the server continues asynchronously after its response.
 pub(crate) const COPY_PENDING: &str = "CopyPending";
 
 pub(crate) type Client = Arc<dyn ObjectStore>;
 
-/// The way to the objects. All keys are relative to the prefix.
+/// A client for the objects below a prefix of a bucket. All keys are relative to the prefix.
 pub struct Objects {
     pub(crate) client: Client,
     /// Adds a checksum to each upload, as a bucket with Object Lock demands.
     pub(crate) with_checksums: Fallback,
     /// Deletes one object with each request, for servers such as Google's that know no other way.
     pub(crate) single_deletes: Fallback,
-    /// Is empty, or ends with `/`.
+    /// The prefix of all keys: empty, or ending with `/`.
     pub(crate) prefix: String,
 }
 
-/// A second client, for a server that rejects a kind of request of the first. Once it has helped, it is used at once.
+/// A second client, for a server that rejects a kind of request from the first. After one success, it is used directly.
 #[derive(Default)]
 pub(crate) struct Fallback {
     client: Option<Client>,
@@ -62,7 +67,7 @@ impl Fallback {
 }
 
 impl Objects {
-    /// Returns fewer bytes than the range has if the object ends before it does.
+    /// Reads an object or a range of it. Returns fewer bytes if the object ends within the range.
     pub async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes, Failure> {
         let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
         let object = self.client.get_opts(&self.path_of(key)?, options).await?;
@@ -111,7 +116,7 @@ impl Objects {
         }
     }
 
-    /// The copy is empty until it is complete.
+    /// Polls until the target of an asynchronous copy has the length of its source. It is empty until then.
     async fn wait_for_copy(&self, from: &str, to: &str) -> Result<(), Failure> {
         let deadline = Instant::now() + BUCKET_SLOW_TIME;
         let bytes = self.length(from).await?;
@@ -143,7 +148,7 @@ impl Objects {
         Ok(listing.common_prefixes.iter().filter_map(Path::filename).map(str::to_owned).collect())
     }
 
-    /// A missing object counts as deleted.
+    /// Deletes objects. A missing one counts as deleted.
     pub async fn delete(&self, keys: &[String]) -> Result<(), Failure> {
         let paths = keys.iter().map(|key| self.path_of(key)).collect::<Result<Vec<_>, _>>()?;
         self.single_deletes.run(&self.client, |client| delete(client, paths.clone())).await

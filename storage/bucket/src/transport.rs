@@ -1,4 +1,8 @@
-//! Sends the requests of `object_store` with our HTTP client, within a time that grows with their size.
+//! Sends the requests of `object_store` with our HTTP client.
+//!
+//! One fixed timeout would be too short for a large object or too long for a small one, so the deadline grows with the
+//! size. Transient failures are retried within that deadline. A [`Dialect`] turns the error responses of each service
+//! into a [`Failure`] that tells the user what to do.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,7 +27,7 @@ use crate::limits::{
 
 /// What differs between the services.
 pub(crate) trait Dialect: Send + Sync {
-    /// Any other request asks for credentials.
+    /// Whether a request goes to the bucket. Any other request asks for credentials.
     fn is_for_bucket(&self, request: &Request<Bytes>) -> bool;
     fn failure_of_bucket(&self, request: &Request<Bytes>, answer: &Response<Bytes>) -> Option<Failure>;
     fn failure_of_credentials(&self, server: &str, answer: &Response<Bytes>) -> Option<Failure>;
@@ -35,7 +39,8 @@ pub(crate) trait Dialect: Send + Sync {
 #[derive(Clone)]
 pub(crate) struct Transport {
     proxied: Arc<HttpClient>,
-    /// For the credential services of a host or a container, which answer only their own neighbours.
+    /// The client without a proxy, for the credential services of a host or a container, which answer only local
+    /// requests.
     direct: Arc<HttpClient>,
     dialect: Arc<dyn Dialect>,
 }
@@ -46,7 +51,7 @@ impl Transport {
         Self { proxied, direct: Arc::new(HttpClient::direct(authorities)), dialect: Arc::new(dialect) }
     }
 
-    /// Tries again, also if the server may have got the request.
+    /// Sends a request, and retries after transient failures, even if the server may have received it.
     async fn send(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, Failure> {
         let deadline = Instant::now() + time_to_answer(request);
         for pause in BUCKET_RETRY_PAUSES {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use hyper::Uri;
 
-/// What stands for the bucket's name in an endpoint that wants it in the host name.
+/// The placeholder for the bucket's name in a virtual-hosted endpoint.
 pub const NAME_IN_ENDPOINT: &str = "{bucket}";
 /// The longest `remote.bucket`. S3 allows 1,024 bytes for the prefix and our keys together.
 const URL_BYTES: usize = 700;
@@ -14,14 +14,14 @@ const URL_BYTES: usize = 700;
 pub enum BucketUrl {
     /// A bucket of an S3 server.
     S3 {
-        /// Its name.
+        /// The bucket's name.
         name: String,
         /// Empty, or ends with `/`.
         prefix: String,
     },
     /// A container of Azure Blob Storage.
     Azure {
-        /// Its name.
+        /// The container's name.
         container: String,
         /// Empty, or ends with `/`.
         prefix: String,
@@ -32,9 +32,9 @@ pub enum BucketUrl {
 
 /// What the errors about a bucket's URL call the user's settings.
 pub struct SettingNames {
-    /// Where the URL comes from.
+    /// The name of the setting or flag that holds the bucket's URL.
     pub bucket: &'static str,
-    /// Where the URL of a server goes.
+    /// The name of the setting or flag that holds the server's URL.
     pub endpoint: &'static str,
     /// What stands between the name of a setting and its value.
     pub separator: char,
@@ -49,7 +49,7 @@ impl BucketUrl {
         )
     }
 
-    /// Parses a setting or a flag of another name.
+    /// Parses a bucket URL. Error messages use the setting names in `names`.
     pub fn parse_setting(names: &SettingNames, text: &str) -> Result<Self, String> {
         let SettingNames { bucket, endpoint, separator } = names;
         let text = text.trim();
@@ -105,7 +105,8 @@ fn name_and_prefix(rest: &str, endpoint_setting: &str) -> Result<(String, String
     Ok((name.to_owned(), folders))
 }
 
-/// Azure's portal and Hadoop have the account in the URL. Here it must not be, because clients may change the bucket.
+/// Returns advice if the URL names an Azure account, as those of the portal and of Hadoop do. Ours must not, because
+/// clients may change the bucket.
 fn advice_for_azure(scheme: &str, rest: &str) -> Option<&'static str> {
     let is_hadoop = ["abfs", "abfss", "wasb", "wasbs"].iter().any(|known| scheme.eq_ignore_ascii_case(known));
     let has_account = rest.split('/').next().is_some_and(|host| host.ends_with(".core.windows.net"));
@@ -117,7 +118,7 @@ pub fn parse_region(text: &str) -> Result<String, String> {
     parse_region_setting("remote.region", text)
 }
 
-/// Checks the region in a setting or a flag of another name.
+/// Checks a region. Error messages call it `setting`.
 pub(crate) fn parse_region_setting(setting: &str, text: &str) -> Result<String, String> {
     let region = text.trim();
     if region.len() > 64 || !is_alphanumeric_or("-_", region) {

@@ -1,6 +1,10 @@
 //! The newest offset of each key, in limited memory.
 //!
-//! Keys are compared by a 128-bit hash. Among a billion keys, the chance of any collision is 1 in 10^20.
+//! Keys can have any length, and a log can have more of them than fit into memory. So the map stores a 128-bit hash in
+//! place of each key, and rejects new keys once it is full. Among a billion keys, the chance of any collision is 1 in
+//! 10^20.
+//!
+//! Invariant: a key that is in the map stays there, and its offset only rises.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, DefaultHasher, Hasher};
@@ -44,7 +48,7 @@ impl KeyMap {
         Self { newest: HashMap::default(), max_keys: (bytes / BYTES_PER_KEY).max(1) }
     }
 
-    /// Adds a key with its offset. Returns `false` if the key is new and there is no room.
+    /// Adds a key with its offset. Returns `false` if the key is new and the map is full.
     pub(super) fn put(&mut self, key: &KeyHash, offset: i64) -> bool {
         let hash = key.finish();
         if let Some(content) = self.newest.get_mut(&hash) {

@@ -10,9 +10,9 @@ use crate::segment::Segment;
 /// Which segments have records that have waited longer than `max.compaction.lag.ms`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Overdue {
-    /// A sealed one has.
+    /// Whether a sealed segment has records that are overdue for compaction.
     pub is_sealed_overdue: bool,
-    /// The active one has.
+    /// Whether the active segment has records that are overdue for compaction.
     pub is_active_overdue: bool,
 }
 

@@ -1,17 +1,20 @@
 //! Compaction: keeps only the newest record of each key.
 //!
-//! Compacts only segments that are sealed, synced, below a journalled checkpoint and below Raft's first index: nobody
-//! requests their entries any more, only their records. A pass first reads the keys of all records since the last pass
-//! into a map of limited memory. Then it rewrites each segment that has obsolete records, and merges small neighbours.
-//! Offsets never change.
+//! Compaction rewrites files while the log is being appended to, read and replicated. It must not change an entry that
+//! Raft or a journal replay still needs, and a crash must not bring back a deleted or aborted record.
 //!
-//! A pass ends at the last stable offset, below which the result of each transaction is known. It removes the records of
-//! aborted transactions, which do not count as the newest of their key, and all markers. Segments are rewritten in their
-//! order, and a marker comes after its records. So these are gone from the disk before their marker is.
-//! After a segment that is skipped for lack of room, markers and tombstones stay: that segment may have what they delete.
+//! So it compacts only segments that are sealed, synced, below a journalled checkpoint and below Raft's first index:
+//! nobody requests their entries any more, only their records. A pass first reads the keys of all records since the
+//! last pass into a map of limited memory. Then it rewrites each segment that has obsolete records, and merges small
+//! neighbours. Offsets never change.
 //!
-//! A tombstone leaves only in a pass that has its key in the map, and has read every batch before it. So its key's older
-//! values leave first, whatever earlier passes could or could not read.
+//! A pass ends at the last stable offset, below which the result of each transaction is known. It removes the records
+//! of aborted transactions, which do not count as the newest of their key, and all markers. Segments are rewritten in
+//! their order, and a marker comes after its records. So these are gone from the disk before their marker is. After a
+//! segment that is skipped for lack of disk space, markers and tombstones stay: that segment may have what they delete.
+//!
+//! Invariant: a tombstone is removed only by a pass that has its key in the map, and has read every batch before it. So
+//! the older values of its key are removed first, whatever earlier passes could or could not read.
 //!
 //! A file beside the segments holds the progress and says which segments may have been rewritten. If it is lost, the
 //! next pass only reads more than it has to.
@@ -85,11 +88,13 @@ pub struct CompactionOptions {
 pub struct Dirtiness {
     /// Bytes that the last pass has compacted.
     pub clean_bytes: u64,
-    /// Bytes since then.
+    /// Bytes written since the last compaction pass.
     pub dirty_bytes: u64,
-    /// Whether a tombstone may have had its time. After a start, that is unknown until the first pass.
+    /// Whether a tombstone may have outlived `delete.retention.ms`. After a restart, that is unknown until the first
+    /// pass.
     pub may_drop_tombstones: bool,
-    /// Whether a pass has come further than the log is clean, as before a restart, or past a batch that it could not read.
+    /// Whether an earlier pass has rewritten segments beyond the clean offset, because it was interrupted or could not
+    /// read a batch.
     pub is_unfinished: bool,
     /// Whether the last pass failed or made no progress.
     pub has_failed: bool,
@@ -106,7 +111,7 @@ pub struct CompactionResult {
     pub bytes_after: u64,
     /// Whether no progress is possible, because more keys than fit into the map claim the same offset.
     pub is_stuck: bool,
-    /// The least room that one of the skipped segments needs.
+    /// The smallest free disk space with which one of the skipped segments could be rewritten.
     pub needed_bytes: Option<u64>,
 }
 

@@ -1,10 +1,14 @@
 //! Rewrites sealed segments without obsolete records, and merges neighbours as long as they fit into one file.
 //!
+//! A segment and its index are two files, and a merge replaces several segments, but only one rename is atomic. The
+//! order of the steps has to make every crash harmless.
+//!
 //! A gap frame takes the place of removed entries of one term, and says at which index and offset the log continues.
 //! The new file is written under a temporary name and synced. Then the first old segment's index is deleted, the new
-//! file is renamed to that segment, the other old files are deleted, and a new index is written. So a start at any
-//! moment finds either the old or the new file complete, and never with the other one's index. It deletes old segments
-//! whose content is inside the new one.
+//! file is renamed to that segment, the other old files are deleted, and a new index is written.
+//!
+//! Invariant: after a crash at any step, recovery finds either the old or the new file complete, and never with the
+//! other one's index. Recovery deletes old segments whose content is inside the new file.
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -35,12 +39,12 @@ const MAX_MERGED: usize = 64;
 /// Decides which records stay.
 pub(super) struct Rules<'a> {
     pub(super) shared: &'a SharedLog,
-    /// The newest offset of each key…
+    /// The newest offset of each key below `until`.
     pub(super) newest: &'a KeyMap,
-    /// …below this offset. All later records stay.
+    /// The offset up to which keys were read. All later records stay.
     pub(super) until: Offset,
     pub(super) options: &'a CompactionOptions,
-    /// The base offset of the first segment that was skipped for lack of room.
+    /// The base offset of the first segment that was skipped for lack of disk space.
     pub(super) first_skipped: Option<Offset>,
     /// When the first of the tombstones that were kept so far may be removed.
     pub(super) next_horizon: Cell<i64>,
@@ -91,7 +95,7 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// An unreadable batch stays as the producer sent it.
+    /// Removes the obsolete records from a batch. An unreadable batch stays as the producer sent it.
     fn filter_batch(&self, batch: &Batch) -> Filtered {
         let options = self.options;
         let mut is_over = delete_horizon(batch).is_some_and(|horizon| horizon <= options.now.0);
@@ -324,7 +328,7 @@ impl SegmentRewrite {
     }
 }
 
-/// An unreadable batch stays as the producer sent it.
+/// Removes the records below the log start from a batch. An unreadable batch stays as the producer sent it.
 pub(super) fn trim_batch(batch: &Batch, log_start: Offset) -> Filtered {
     trimmed(batch, INFLATED_BYTES, log_start).unwrap_or(Filtered::Unchanged)
 }

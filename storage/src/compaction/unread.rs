@@ -1,6 +1,9 @@
-//! A batch whose records compaction cannot read. It may have a value of any key, so all later tombstones stay.
+//! Tracks the first batch whose records compaction cannot read, for example because it is too large to decompress.
 //!
-//! Passes go on behind it. But the progress on the disk stops at it, so the first pass after a start finds it again.
+//! Such a batch may hold a value of any key, and removing that key's tombstone would bring the value back. Passes
+//! continue after the batch, but keep all later tombstones.
+//!
+//! Invariant: the progress on disk never passes the batch, so the first pass after a restart finds it again.
 
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError};
@@ -19,8 +22,8 @@ impl LogHandle {
         self.0.unread_batch.lock().clone()
     }
 
-    /// Checks whether that batch is readable now, or gone. Then the next pass begins at it. No compaction of this log may
-    /// run meanwhile.
+    /// Checks whether the batch that compaction could not read is readable now, or gone. If so, the next pass begins at
+    /// it. No compaction of this log may run meanwhile.
     pub fn retry_unread_batch(&self, inflated_bytes: usize, log_start: Offset) -> Result<(), StorageError> {
         let Some(unread) = self.unread_batch() else { return Ok(()) };
         let shared = &self.0;

@@ -1,7 +1,9 @@
 //! Memory maps of files: to read indexes, and to ask which pages are in memory.
 //!
-//! The code never touches a byte of a mapped file. If the device could not read it, or the file had become shorter, the
-//! kernel would send SIGBUS and end the process. The kernel copies the bytes instead, and then returns an error.
+//! If the device cannot read a mapped page, or the file has become shorter, an access raises SIGBUS and ends the
+//! process. So a system call copies the bytes out of the map, and returns an error in those cases.
+//!
+//! Invariant: this process never dereferences a byte of a mapped file.
 #![allow(unsafe_code, reason = "no safe function asks for the pages of a map")]
 
 use std::fs::File;
@@ -32,7 +34,8 @@ impl Map {
         Ok(map)
     }
 
-    /// Copies bytes and returns their number. It is too low if the map ends, or if a later page cannot be read.
+    /// Copies bytes out of the map and returns their number. It is short if the map ends, or if a later page cannot be
+    /// read.
     pub(crate) fn copy(&self, buffer: &mut [u8], position: usize) -> io::Result<usize> {
         platform::copy_from_map(self.process, &self.map, buffer, position)
     }

@@ -1,9 +1,12 @@
-//! The disk as a trait. [`os`] is the real one, [`sim`] a simulated one, [`scratch`] a read-only view with changes in
-//! memory. All calls block.
+//! The disk as a trait.
 //!
-//! A written byte is visible to every later read, but durable only after `sync_data` of that file has returned `Ok`. A
-//! created, renamed or removed name is durable only after `sync_dir` of its directory. After a failed write or
-//! `sync_data`, the file's content is unknown: callers never retry, but take the log offline.
+//! Whether a crash loses data depends on the order of writes and fsyncs, and a real disk cannot be stopped after each
+//! of them. So storage reaches files only through [`Disk`] and [`DiskFile`]. [`os`] is the real disk, [`sim`] a
+//! simulated one that can lose power, and [`scratch`] a read-only view with changes in memory. All calls block.
+//!
+//! Invariants: a written byte is visible to every later read, but durable only after `sync_data` of that file has
+//! returned `Ok`. A created, renamed or removed name is durable only after `sync_dir` of its directory. After a failed
+//! write or `sync_data`, the file's content is unknown: callers never retry, but take the log offline.
 
 pub(crate) mod map;
 pub mod os;
@@ -36,7 +39,7 @@ pub enum OpenMode {
 pub struct DirEntry {
     /// The last component of the path.
     pub name: String,
-    /// Whether it is a directory.
+    /// Whether the entry is a directory.
     pub is_dir: bool,
 }
 
@@ -76,7 +79,7 @@ pub trait Disk: Send + Sync {
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// How many files to sync in parallel.
     fn parallel_syncs(&self) -> usize;
-    /// How many threads may sync the segments of one flush. With none, a flush does one thing after the other.
+    /// How many threads may sync the segments of one flush. With 0, a flush syncs them sequentially.
     fn flush_threads(&self) -> usize {
         0
     }
@@ -121,7 +124,8 @@ pub trait DiskFile: Send + Sync {
     fn write_at(&self, slices: &[&[u8]], position: u64) -> io::Result<()>;
     /// Truncates the file, or extends it with zeros.
     fn set_len(&self, length: u64) -> io::Result<()>;
-    /// Does the first part of a sync, which makes nothing durable. The sync does not repeat an error of this call.
+    /// Starts or awaits the write-back of dirty pages, which makes nothing durable. A later fsync does not report an
+    /// error of this call again.
     fn write_back(&self, _step: WriteBack, _range: Range<u64>) -> io::Result<()> {
         Ok(())
     }

@@ -18,17 +18,20 @@ use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map, platform}
 /// Distance of the bytes that are probed to see whether a range is in memory.
 const PROBE_STEP: u64 = 64 * 1024;
 
-/// The lengths of requests for cold bytes. Large ones need the fewest delays. But the kernel cuts a request to what the device takes
-/// at once, so small ones then fetch what is left. A cloud's volume counts such a one as one operation.
+/// The sizes of read requests for uncached bytes. Large requests pay the latency least often. The kernel shortens a
+/// request to what the device accepts at once, so smaller ones then fetch the rest; a cloud volume counts each of these
+/// as one operation.
 const COLD_REQUEST_BYTES: [usize; 2] = [1 << 20, 256 << 10];
 
-/// Parallel syncs share commits of the file system's own journal.
+/// How many files to fsync in parallel. Parallel fsyncs share commits of the file system's own journal.
 const PARALLEL_SYNCS: usize = 8;
 
-/// A sync that waits for a thread also waits for another commit of the file system.
+/// How many threads may fsync the segments of one flush. An fsync that waits for a thread also waits for another commit
+/// of the file system.
 const FLUSH_THREADS: usize = 32;
 
-/// Syncing the whole file system also writes the data of other programs, so it has to save many single syncs.
+/// The number of files from which one `syncfs` replaces their fsyncs. It is high because `syncfs` also writes the data
+/// of other programs.
 const MIN_FILES_FOR_BULK_SYNC: usize = 256;
 
 /// The file system of this host.
@@ -187,7 +190,8 @@ impl OsFile {
         count
     }
 
-    /// Answers the same question by looking at the pages. Slower, but works on every file system.
+    /// Whether a range is in the page cache, according to `mincore`. Slower than a non-blocking read, but works on
+    /// every file system.
     fn has_pages(&self, position: u64, length: u64) -> bool {
         let is_tmpfs = || platform::is_on_tmpfs(&self.file);
         *self.is_tmpfs.get_or_init(is_tmpfs) || map::is_resident(&self.file, position, length).unwrap_or(false)

@@ -1,7 +1,9 @@
-//! A read-only view of another disk. Writes stay in memory and are dropped with it.
+//! A read-only view of another disk, with copy-on-write in memory.
 //!
-//! Recovery can run on it to show what a start would do, even on a read-only mount or beside a process that uses the
-//! directory. Files are opened read-only and never mapped, so a file that shrinks meanwhile does no harm.
+//! Inspection has to show what recovery would do, but recovery writes. On this view it can run even on a read-only
+//! mount, or beside a process that uses the directory. Changed bytes stay in memory and are dropped with the view.
+//!
+//! Invariant: the original files are opened read-only and never mapped, so a file that shrinks meanwhile does no harm.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,7 +19,7 @@ use super::{DirEntry, Disk, DiskFile, OpenMode, Space};
 /// Changed bytes are kept in pieces of this size.
 const PIECE: usize = 4096;
 
-/// See the module's documentation.
+/// A view of another disk that keeps all writes in memory.
 pub struct ScratchDisk {
     below: Arc<dyn Disk>,
     /// Opened files by path; `None` for deleted ones.

@@ -1,7 +1,11 @@
-//! One queue for all background work on a disk. It makes threads follow the [disk policy](crate::policy), whose state it holds.
-//! Flushes themselves never queue.
+//! One queue for all background work on a disk.
 //!
-//! Invariant: a thread that has a turn only calls the disk, and waits for no lock whose holder may wait for a turn.
+//! A flush waits behind all I/O that is already at the device, so unlimited background work would raise the latency of
+//! producers. Threads therefore split their work into pieces, and wait here until the [disk policy](crate::policy)
+//! admits each piece. The queue holds the policy's state. Flushes never queue.
+//!
+//! Invariant: a thread that holds an [`Turn`] only calls the disk, and waits for no lock whose holder may wait for
+//! a permit.
 
 #[cfg(test)]
 mod tests;
@@ -30,12 +34,12 @@ pub struct DiskQueue {
     added_bytes: AtomicU64,
 }
 
-/// How a kind of work has used the disk so far.
+/// The time that one kind of background work has spent on the disk and in its queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskUse {
-    /// The time that its pieces were at the device.
+    /// The total time for which this work had I/O in flight.
     pub busy: Duration,
-    /// The time that they waited for their turns.
+    /// The total time for which this work waited in the disk queue.
     pub waited: Duration,
 }
 
@@ -48,7 +52,7 @@ struct State {
     uses: [DiskUse; DiskWork::ALL.len()],
 }
 
-/// The right to have one piece at the device. Dropping it ends the turn, also after a panic.
+/// Permission to have one piece of background I/O in flight. It is released on drop, also after a panic.
 pub(crate) struct Turn<'a> {
     queue: &'a DiskQueue,
     work: DiskWork,
@@ -56,7 +60,7 @@ pub(crate) struct Turn<'a> {
     began: Duration,
 }
 
-/// A flush that runs. Dropping it lets background work go on, also after an error.
+/// Gives a running flush priority over background work. Dropping it lets that work continue, also after an error.
 pub struct FlushPriority<'a>(&'a DiskQueue);
 
 impl DiskQueue {
@@ -82,17 +86,17 @@ impl DiskQueue {
         self.added_bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// All bytes that were counted so far.
+    /// The total growth of files on this disk that `count_added` has recorded.
     pub(crate) fn added_bytes(&self) -> u64 {
         self.added_bytes.load(Ordering::Acquire)
     }
 
-    /// How many bytes may be at the device at a time.
+    /// How many bytes of background I/O may be in flight at a time.
     pub fn window_bytes(&self) -> u64 {
         self.policy().window_bytes(self.scheduler.now())
     }
 
-    /// The delay and the rate of the disk.
+    /// The measured latency and throughput of the disk.
     pub fn estimate(&self) -> DiskEstimate {
         self.policy().estimate()
     }
@@ -102,7 +106,7 @@ impl DiskQueue {
         self.state.lock().uses[work as usize]
     }
 
-    /// The bytes of all background work so far. A disk whose clock stands still has done none.
+    /// The bytes of all background work so far. Stays 0 under a scheduler whose clock does not advance.
     pub fn done_bytes(&self) -> u64 {
         self.state.lock().done_bytes
     }
@@ -112,28 +116,28 @@ impl DiskQueue {
         self.policy().plan_round(producers, nears_unsynced_limit, self.scheduler.now())
     }
 
-    /// Whether flushes need all of the disk.
+    /// Whether flushes that sync segments saturate the disk.
     pub fn is_filled_by_syncs(&self) -> bool {
         self.policy().is_filled_by_syncs(self.scheduler.now())
     }
 
-    /// Whether any piece is at the device.
+    /// Whether any background I/O is in flight.
     pub fn is_busy(&self) -> bool {
         self.policy().is_busy()
     }
 
-    /// Lets only one window of work begin until the result is dropped.
+    /// Gives a flush priority: only one window of background I/O may begin until the result is dropped.
     pub fn begin_flush(&self) -> FlushPriority<'_> {
         self.policy().begin_flush();
         FlushPriority(self)
     }
 
-    /// The size that the next piece should have.
+    /// The size in bytes for the next read or write of background work.
     pub(crate) fn piece_bytes(&self) -> u64 {
         self.policy().piece_bytes(self.scheduler.now())
     }
 
-    /// Waits until a piece may go to the device.
+    /// Blocks until background I/O of this kind and size may go to the device.
     pub(crate) fn turn(&self, work: DiskWork, bytes: u64) -> Turn<'_> {
         let bytes = bytes.max(OPERATION_BYTES);
         let asked = self.scheduler.now();
@@ -191,7 +195,7 @@ impl DiskQueue {
         })
     }
 
-    /// Brings the first piece of a range into the page cache.
+    /// Reads the beginning of a range into the page cache, up to the size of one background read.
     pub(crate) fn prefetch(&self, file: &dyn DiskFile, range: Range<u64>) {
         let length = self.piece_bytes().min(range.end - range.start);
         let _turn = self.turn(DiskWork::of_reads(), length);

@@ -9,19 +9,19 @@ thread_local! {
 }
 
 impl DiskWork {
-    /// Runs a job whose reads from the device count as this kind. All kinds read through the same code.
+    /// Runs a job, and attributes its reads from the device to this kind of work.
     pub fn run<T>(self, job: impl FnOnce() -> T) -> T {
         let _restore = Restore(READS_FOR.replace(self));
         job()
     }
 
-    /// The kind for which this thread reads.
+    /// The kind of work to which this thread's reads are attributed.
     pub(crate) fn of_reads() -> Self {
         READS_FOR.get()
     }
 }
 
-/// Gives a thread its earlier kind back, also after a panic.
+/// Restores the thread's previous kind of work on drop, also after a panic.
 struct Restore(DiskWork);
 
 impl Drop for Restore {

@@ -1,7 +1,10 @@
-//! Adds up the index rows that the active segments of a store hold in memory.
+//! The memory budget for the index rows of a store's active segments.
 //!
-//! The budget only counts. Maintenance has the largest holders write their index files when it is exceeded, and from
-//! twice the budget on every sync does so, which slows the producers down.
+//! Each active segment keeps its newest rows in memory, which adds up with thousands of partitions. The budget only
+//! counts, and never blocks an append. When it is exceeded, maintenance makes the largest holders write their index
+//! files. From twice the budget on, every sync does so, which applies backpressure to producers.
+//!
+//! Invariant: the total is the sum of all live [`RowAccount`]s.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,7 +18,7 @@ pub(crate) struct RowBudget {
     lowest_bytes: AtomicUsize,
 }
 
-/// What one segment adds to the total. Dropping it takes that back.
+/// One segment's part of the memory budget for index rows. It is released on drop.
 pub(crate) struct RowAccount {
     budget: Arc<RowBudget>,
     bytes: usize,
@@ -48,13 +51,13 @@ impl RowBudget {
         self.bytes() / 2 > self.limit_bytes
     }
 
-    /// The total to which a round of maintenance lowers it.
+    /// The total of bytes to which maintenance reduces the rows in memory: three quarters of the limit.
     pub(crate) fn target_bytes(&self) -> usize {
         self.limit_bytes - self.limit_bytes / 4
     }
 
-    /// Whether maintenance has to choose segments now. Those of the last round may still wait for their next sync, so
-    /// another round is due only after further growth.
+    /// Whether maintenance has to move index rows from memory to files now. The segments that it chose last may still
+    /// wait for their next sync, so this returns `true` again only after further growth.
     pub(crate) fn take_due(&self) -> bool {
         let bytes = self.bytes();
         let lowest_bytes = self.lowest_bytes.fetch_min(bytes, Ordering::Relaxed);

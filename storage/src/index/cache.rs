@@ -1,7 +1,10 @@
-//! Limits the indexes that are in use. Those that were unused for longest are dropped first.
+//! The cache of open segment indexes.
 //!
-//! An index takes a map, or else a file descriptor, or memory if it had to be rebuilt. Each counts as a share of one
-//! limit.
+//! An open index takes a memory map, or else a file descriptor, or heap memory if it had to be rebuilt, and a store may
+//! have too many segments to keep all open. So each index counts as a share of one limit, and the clock algorithm
+//! evicts those that were not used recently.
+//!
+//! Invariant: only an index that can be loaded again is evicted. One whose file is about to be deleted is pinned.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +18,7 @@ use crate::disk::map::max_maps;
 use crate::error::StorageError;
 use crate::limits::{INDEX_MAPS, OPEN_INDEXES};
 
-/// Indexes that can be opened again at any time.
+/// A size-limited cache of open segment indexes.
 pub(crate) struct IndexCache {
     limit_bytes: usize,
     held: Mutex<Held>,
@@ -25,7 +28,7 @@ pub(crate) struct IndexCache {
 #[derive(Default)]
 struct Held {
     bytes: usize,
-    /// A clock queue: an index that was used since its last turn stays for another round.
+    /// The eviction order (clock algorithm): an index that was used since its last check gets a second chance.
     queue: VecDeque<Entry>,
 }
 
@@ -55,7 +58,7 @@ impl IndexSlot {
         self.is_pinned.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it holds an index that was rebuilt and is not in a file yet.
+    /// Whether the slot holds an index that was rebuilt and is not in a file yet.
     pub(crate) fn is_rebuilt(&self) -> bool {
         self.index.lock().as_ref().is_some_and(|index| index.is_rebuilt())
     }

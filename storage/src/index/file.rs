@@ -1,4 +1,7 @@
-//! The index file of a segment: pages of 4 KiB, each with a CRC-32 in its last 4 bytes.
+//! The index file of a segment.
+//!
+//! An index is too large to read and verify whole for one lookup. So it consists of pages of 4 KiB, each with a CRC-32
+//! in its last 4 bytes, and a lookup verifies only the pages that it uses.
 //!
 //! ```text
 //! page 0    "HWIX", version (3) u8, 3 bytes zero, segment bytes u64, first index u64, next index u64, base offset i64,
@@ -16,6 +19,8 @@
 //!
 //! Opening a file reads only its header. A file with a damaged page, or one that does not match its segment, is rebuilt
 //! from the segment.
+//!
+//! Invariant: the file holds nothing that cannot be rebuilt from its segment, so it needs no fsync.
 
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
@@ -38,8 +43,8 @@ const VERSION: u8 = 3;
 const VERSION_WITHOUT_ABORTED: u8 = 2;
 /// The version whose timestamps are only claimed by batch headers.
 const VERSION_WITH_CLAIMS: u8 = 1;
-/// A search tries this many pages next to the one at which the last search ended, before it halves. Consumers move
-/// by about two pages with each fetch.
+/// How many pages next to the last result a search tries before it falls back to binary search. Consumers move by about
+/// two pages with each fetch.
 const NEAR_PAGES: usize = 4;
 
 const _: () = assert!(
@@ -70,7 +75,7 @@ pub(crate) struct IndexTimestamps {
     pub(crate) read_to: u64,
     /// The highest timestamp among the records that were read.
     pub(crate) max: i64,
-    /// The highest timestamp that later headers claim.
+    /// The highest timestamp in the headers of batches whose records were not read yet.
     pub(crate) max_claimed: i64,
 }
 
@@ -104,10 +109,10 @@ struct Section<T> {
     item: PhantomData<T>,
 }
 
-/// What a section consists of.
+/// An element of a section of an index file: a row, an internal frame, an aborted transaction or a term.
 trait Item: Copy {
     const BYTES: usize;
-    /// The last 4 bytes of a page are its CRC, and the 4 before them are never used.
+    /// How many items fit into a page. Its last 4 bytes are the CRC, and the 4 before them are unused.
     const PER_PAGE: usize = (PAGE - 8) / Self::BYTES;
 
     fn get(bytes: &[u8]) -> Self;
@@ -186,7 +191,8 @@ impl IndexFile {
         Ok(first)
     }
 
-    /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it never did.
+    /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it reached the
+    /// end.
     pub(crate) fn visit_internal(
         &self,
         from: u64,
@@ -251,7 +257,7 @@ impl IndexFile {
         Ok(Self { summary, path: path.to_owned(), pages, rows, internal, terms, aborted })
     }
 
-    /// Returns the last item for which `is_before` holds, with its place in the section.
+    /// Returns the last item for which `is_before` holds, with its number in the section.
     fn search<T: Item>(
         &self,
         section: &Section<T>,
@@ -280,7 +286,8 @@ impl IndexFile {
         Ok(found)
     }
 
-    /// Visits the items from a place on, until `visit` returns `false`. Returns whether it never did.
+    /// Visits the items of a section from a given one on, until `visit` returns `false`. Returns whether it reached the
+    /// end.
     fn visit<T: Item>(
         &self,
         section: &Section<T>,
@@ -314,12 +321,12 @@ impl<T: Item> Section<T> {
         Self { first_page, count, searched: AtomicUsize::new(0), item: PhantomData }
     }
 
-    /// The page after its last one.
+    /// The number of the first page after this section.
     fn end_page(&self) -> usize {
         self.first_page + self.count.div_ceil(T::PER_PAGE)
     }
 
-    /// How many items one of its pages holds.
+    /// How many items the page with this number holds.
     fn count_in(&self, number: usize) -> usize {
         (self.count - number * T::PER_PAGE).min(T::PER_PAGE)
     }

@@ -17,7 +17,7 @@ pub(super) const PAGE: usize = 4096;
 pub(super) enum Pages {
     /// A map of the file, which needs no file descriptor.
     Mapped(Map),
-    /// The file itself: for a single look, on a simulated disk, or if the system does not allow a map.
+    /// The open file: for a single lookup, on a simulated disk, or if the system does not allow a map.
     Open(Arc<dyn DiskFile>),
     /// Memory, for an index that was rebuilt.
     Memory(Bytes),

@@ -64,7 +64,7 @@ pub(crate) struct DecodedRecord {
     /// The entries that the previous record made durable.
     pub(crate) proven: Vec<(LogId, EntryId)>,
     pub(crate) logs: Vec<LogChanges>,
-    /// Where each change of each log is, counted from the beginning of the record.
+    /// The byte range of each change of each log, relative to the beginning of the record.
     pub(crate) places: Vec<Range<usize>>,
 }
 
@@ -187,7 +187,8 @@ pub(super) fn decode_changes(mut bytes: Bytes) -> Option<Vec<Change>> {
     Some(changes)
 }
 
-/// The length without padding, if the block may begin a record of that lap.
+/// Returns the unpadded length of the journal record that may begin in this block, if it belongs to this use (`lap`) of
+/// the file.
 pub(super) fn length_of(block: &[u8], lap: Option<u64>) -> Option<usize> {
     let found = lap_of(block)?;
     if is_other_lap(found, lap) {
@@ -211,13 +212,13 @@ fn has_crc(bytes: &[u8], crc: u32) -> bool {
     crc32fast::hash(bytes) == crc
 }
 
-/// The lap, if the block may begin a record.
+/// Returns the id of the file's use (lap) from the header of a journal record, if this block may begin one.
 pub(super) fn lap_of(block: &[u8]) -> Option<u64> {
     let mut rest = block.strip_prefix(MAGIC.as_slice())?.get(4..12)?;
     Some(rest.get_u64())
 }
 
-/// The version, if the block may begin a record.
+/// Returns the format version from the header of a journal record, if this block may begin one.
 pub(super) fn version_of(block: &[u8]) -> Option<u8> {
     block.strip_prefix(MAGIC.as_slice())?.get(48).copied()
 }

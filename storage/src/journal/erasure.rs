@@ -1,10 +1,15 @@
-//! Overwrites old entries with zeros. Otherwise a deleted record would stay until its place is reused, on a quiet node for good.
+//! Overwrites the journal's old entries with zeros.
+//!
+//! The journal holds copies of records. Without erasure, a deleted record would stay until its part of the file is
+//! reused, which on an idle node is never.
 //!
 //! An erasure marks all entries so far, and continues in another file. Checkpoints then free the marked files as usual. These stay
 //! ready for use, and what new records overwrite needs no zeros.
 //!
-//! The first record of a file stays unless it has entries. By its next lap, a start notices that the following file has lost its own
-//! first record (safety rule 6).
+//! The first record of a file stays unless it has entries. From the next lap that it names, recovery notices that the
+//! following file has lost its own first record (safety rule 6).
+//!
+//! Invariant: no journal record that recovery still needs is overwritten.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -14,10 +19,10 @@ use super::Journal;
 use crate::disk::DiskFile;
 use crate::limits::ERASED_PIECE_BYTES;
 
-/// Where a file may have entries, of any lap.
+/// The part of a journal file that may hold log entries, also from earlier uses of the file.
 #[derive(Default)]
 pub(super) struct EntryBytes {
-    /// None is before this position.
+    /// The position before which the file holds no entries.
     start: u64,
     /// The end of the entries that no erasure has marked yet; 0 if there are none.
     unmarked_end: u64,
@@ -80,7 +85,8 @@ impl Journal {
         self.wants_erasure || files.any(|file| !file.entry_bytes.marked.is_empty())
     }
 
-    /// Returns the next step, which the caller must take before anyone writes a record. `free_bytes` is the room on the disk.
+    /// Returns the next step, which the caller must take before anyone writes a record. `free_bytes` is the free space
+    /// on the disk.
     pub(crate) fn next_erasure_step(&mut self, free_bytes: u64) -> Option<ErasureStep> {
         if self.wants_erasure && self.has_room_to_switch(free_bytes) {
             for file in self.free.iter_mut().chain(&mut self.full).chain([&mut self.current]) {
@@ -107,7 +113,8 @@ impl Journal {
         Some(ErasureStep::WriteZeros { file: Arc::clone(&file.file), path: file.path.clone(), range })
     }
 
-    /// A file that grows on a full disk would end the process.
+    /// Whether the journal can continue in another file: a spare one exists, or the disk has space for one. A file that
+    /// grows on a full disk would end the process.
     fn has_room_to_switch(&self, free_bytes: u64) -> bool {
         let has_spare =
             self.free.iter().any(|file| file.length >= self.file_bytes && file.usable_after <= self.durable);

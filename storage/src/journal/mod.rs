@@ -1,5 +1,9 @@
-//! The journal: one write-ahead log for all logs of a data directory, in preallocated files that are reused. One sync
-//! makes the new entries of all logs durable.
+//! The journal: one write-ahead log for all logs of a data directory.
+//!
+//! An fsync of each log in each flush would cost one disk operation per partition. Instead, a flush copies the new
+//! entries of all logs into one journal record, and one fsync makes them durable (group commit). Journal files are
+//! preallocated and reused, so that fsync usually has no file length to store. The cost is that journalled bytes are
+//! written twice. Segments are synced later, and a *checkpoint* then records that the copies are no longer needed.
 //!
 //! Invariants:
 //! - Sequence numbers ascend by one across all files. At most one record is written and not yet synced. So each record
@@ -51,9 +55,9 @@ struct JournalFile {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     length: u64,
-    /// The bytes that it has on the disk. A file that grows towards its `length` has fewer.
+    /// The bytes that the file has on disk. A file that grows towards its `length` has fewer.
     allocated: u64,
-    /// The sequence number of its first record.
+    /// The sequence number of the file's first record.
     first: u64,
     /// A free file may be reused once the record with this number is durable.
     usable_after: u64,
@@ -78,11 +82,12 @@ pub struct Journal {
     /// The file that is being written, and the position in it.
     current: JournalFile,
     position: u64,
-    /// The short first file ended before a spare was ready. The current one grows, so each sync has to store its length too.
+    /// Whether the short first file filled up before a spare was ready. The current file then grows, so each fsync also
+    /// has to store its length.
     waits_for_spare: bool,
-    /// An erasure is due, and has not begun.
+    /// Whether overwriting old entries with zeros was requested, and has not begun.
     wants_erasure: bool,
-    /// An erasure has marked the current file, so the next record goes to another one.
+    /// Whether the next record has to go to another file, because the current one is marked for erasure.
     must_switch: bool,
     lap: u64,
     next_lap: u64,
@@ -93,7 +98,7 @@ pub struct Journal {
     next_number: u64,
     /// The sequence number of the next record.
     sequence: u64,
-    /// All records up to this one are durable.
+    /// The sequence number up to which all records are durable.
     durable: u64,
     newest_log: u64,
     states: BTreeMap<LogId, LogState>,
@@ -104,8 +109,9 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Starts a new journal that begins with the state of every log, durable on return. Reuses a file without records that
-    /// still count, if there is one, so that a node starts on a full disk too. The other files become free.
+    /// Starts a new journal that begins with the state of every log, durable on return. Reuses a file without records
+    /// that recovery still needs, if there is one, so that a node starts on a full disk too. The other files become
+    /// free.
     pub(crate) fn start(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -218,7 +224,7 @@ impl Journal {
         Arc::clone(&self.current.file)
     }
 
-    /// The path of that file, for messages.
+    /// The path of the current journal file, for messages.
     pub fn path(&self) -> &Path {
         &self.current.path
     }
@@ -319,7 +325,8 @@ impl Journal {
         self.free.push(JournalFile::new(number, path, file, length));
     }
 
-    /// Whether the newest record contains entries. Only another record would prove that they are durable.
+    /// Whether the newest record contains entries. Until another record follows, recovery cannot tell damage to it from
+    /// a torn write.
     pub fn needs_proof(&self) -> bool {
         !self.newest.is_empty()
     }
@@ -408,7 +415,7 @@ impl Journal {
         self.write_first_record(&BTreeMap::new())
     }
 
-    /// Takes a free file that may be overwritten, preferably with room for `least` bytes and more. Entries never get
+    /// Takes a free file that may be overwritten, preferably with space for `least` bytes and more. Entries never get
     /// the last one: the checkpoints that free other files need it (safety rule 5).
     fn take_free_file(&mut self, least: u64, is_for_entries: bool) -> Option<JournalFile> {
         let is_usable = |file: &JournalFile| file.usable_after <= self.durable;
@@ -518,7 +525,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
-/// Takes the best file to reuse among those without a record that counts, and shortens it if it is much too long.
+/// Takes the best file to reuse among those that recovery no longer needs, and shortens it if it is much too long.
 fn take_unused(
     old: &mut Vec<JournalFile>,
     after: &Replay,

@@ -1,5 +1,9 @@
-//! The appends and truncations of one log that no checkpoint covers. They stay in the journal's files until they are
-//! needed: only their places are in memory, one for each record that has any.
+//! The appends and truncations of one log that no checkpoint covers, and that recovery has to replay.
+//!
+//! They can fill many journal files, which is too much to hold in memory. So only their positions are kept, as spans of
+//! journal records, and the bytes are read again when they are needed.
+//!
+//! Invariant: a span is used only if its bytes still have the CRC that they had when their record was verified.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -83,7 +87,7 @@ impl PendingChanges {
         Ok(())
     }
 
-    /// Reads all changes, after a reset, to repeat them in one record.
+    /// Reads all pending changes and puts a [`Change::Reset`] before them, so that one new record can repeat them.
     pub(crate) fn to_repeat(&self) -> Result<Vec<Change>, StorageError> {
         let mut changes = vec![Change::Reset];
         self.visit(&mut |change| {
@@ -93,8 +97,8 @@ impl PendingChanges {
         Ok(changes)
     }
 
-    /// Adds an append or a truncation at this place of a record. With `follows_append`, the last change that was added
-    /// is an append of the same record, and nothing that does not count lies in between.
+    /// Adds an append or a truncation that occupies `place` in a record. `follows_append` says that it may extend the
+    /// last span: that ends with an append of the same record, and no obsolete change lies in between.
     pub(super) fn add(&mut self, change: &Change, record: &RecordBytes<'_>, place: Range<usize>, follows_append: bool) {
         let (truncations, last) = match change {
             Change::Append(run) => (run.truncations, run.last.index),

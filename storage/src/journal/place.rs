@@ -1,4 +1,7 @@
-//! Where the journal is: in the data directory, or in a folder on another disk.
+//! The location of the journal: in the data directory, or in a folder on another disk.
+//!
+//! Two volumes can be mounted, copied and restored separately, and a journal of another moment would replay old
+//! truncations and votes. So each side names the other, and records how far the journal has come.
 //!
 //! ```text
 //! DATA/journal/link                  the folder, and the newest record that it is known to have
@@ -7,8 +10,11 @@
 //! OTHER/journal-5f0c…/0000000000.journal …
 //! ```
 //!
-//! `link` and `owner` are atomic files with a sequence number of 8 bytes and a path. The folder's name is random, so no directory
-//! takes another one's journal. Two volumes can be restored apart, and then do not fit: the numbers show that (safety rule 24).
+//! `link` and `owner` are atomic files with a sequence number of 8 bytes and a path. The folder's name is random, so no
+//! directory takes another one's journal.
+//!
+//! Invariant: the owner's sequence number ≤ the link's ≤ that of the journal's newest record. Otherwise the store does
+//! not open (safety rule 24).
 
 use std::ffi::OsStr;
 use std::io::ErrorKind;
@@ -26,15 +32,16 @@ const LINK: &str = "link";
 const OWNER: &str = "owner";
 pub(super) const GUARD: &str = "9999999999.journal";
 
-/// The place of a data directory's journal.
+/// The location of a data directory's journal.
 #[derive(Clone, Debug)]
 pub struct Place {
     root: PathBuf,
     /// The folder on another disk, if the journal is there.
     folder: Option<PathBuf>,
-    /// The journal has had this record.
+    /// The highest sequence number that the journal is known to have reached.
     reached: u64,
-    /// The folder names a data directory that is not in sight. This one may be a copy of it.
+    /// Whether the journal's folder names another data directory as its owner, which cannot be found. This directory
+    /// may be a copy of that one.
     has_other_owner: bool,
 }
 
@@ -160,7 +167,7 @@ impl Place {
         Err(refusal(&self.dir(), &reason))
     }
 
-    /// Returns an empty place for a new journal. It counts only after [`Self::move_to`].
+    /// Returns an empty location for a new journal. It takes effect only after [`Self::move_to`].
     pub(crate) fn prepare(&self, disk: &dyn Disk, configured: &Path, random: u64) -> Result<Self, StorageError> {
         let Some(dir) = self.outside(disk, configured) else {
             remove_journal_files(disk, &self.root.join(JOURNAL))?;
@@ -179,8 +186,8 @@ impl Place {
         Ok(Self::empty(self.root.clone(), Some(folder)))
     }
 
-    /// Switches to a place in which a new journal is durable. Writing or removing the link is the one step that decides, so a
-    /// start after a crash finds one whole journal or the other.
+    /// Switches to a location in which a new journal is durable. Writing or removing the link is the one step that
+    /// decides, so a start after a crash finds one whole journal or the other.
     pub(crate) fn move_to(self, disk: &dyn Disk, mut next: Self, sequence: u64) -> Result<Self, StorageError> {
         let home = self.root.join(JOURNAL);
         match &next.folder {
@@ -262,7 +269,8 @@ fn refusal(folder: &Path, reason: &str) -> StorageError {
     StorageError::WrongJournal { path: folder.to_owned(), reason: reason.to_owned() }
 }
 
-/// Without this file, an older release would start a new journal and take every log for damaged.
+/// Writes a dummy journal file with a newer format version, so that older releases refuse the directory. They would
+/// otherwise start a new journal and take every log for damaged.
 fn write_guard(disk: &dyn Disk, home: &Path) -> Result<(), StorageError> {
     let path = home.join(GUARD);
     let file = match disk.open(&path, OpenMode::CreateNew) {

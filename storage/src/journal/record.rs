@@ -45,14 +45,14 @@ pub struct Boot {
 /// The end of a log at some time: how far a sync made it durable, or what a truncation left.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Checkpoint {
-    /// The end of the bytes.
+    /// The position after the last byte.
     pub end: SegmentPosition,
     /// The last entry below `end`.
     pub last: EntryId,
-    /// The offset of the next record after it.
+    /// The offset of the first record after this point.
     pub next_offset: Offset,
-    /// How many truncations there were before. What held before a truncation says nothing about entries written after
-    /// it.
+    /// The number of the log's truncations so far. A checkpoint says nothing about entries written after a later
+    /// truncation.
     pub truncations: u64,
 }
 
@@ -65,13 +65,13 @@ pub struct Run {
     pub first: Index,
     /// The last entry.
     pub last: EntryId,
-    /// The offset of the next record after them.
+    /// The offset of the first record after these frames.
     pub next_offset: Offset,
-    /// How many truncations there were before.
+    /// The number of the log's truncations before these frames were appended.
     pub truncations: u64,
     /// The frames; a slice holds one or more.
     pub bytes: Vec<Bytes>,
-    /// Their CRC-32, if [`Self::compute_crc`] has saved the journal that work. It is not stored.
+    /// The CRC-32 of the frames, if [`Self::compute_crc`] has precomputed it. It is not stored.
     pub crc: Option<u32>,
 }
 
@@ -81,7 +81,8 @@ impl Run {
         self.bytes.iter().map(Bytes::len).sum()
     }
 
-    /// Computes their part of the record's checksum. Call it while they are in the processor's cache, and add no frame afterwards.
+    /// Precomputes the frames' part of the journal record's checksum. Call it while they are in the CPU cache, and add
+    /// no frame afterwards.
     pub fn compute_crc(&mut self) {
         let mut crc = crc32fast::Hasher::new();
         self.bytes.iter().for_each(|frames| crc.update(frames));
@@ -106,7 +107,8 @@ pub enum Change {
     DurableWatermark(EntryId),
     /// The log has lost durable entries and is not repaired yet.
     Damaged,
-    /// Earlier appends and truncations no longer count. Those that no checkpoint covers are repeated after this.
+    /// Voids the log's earlier appends and truncations in the journal. Those that no checkpoint covers are repeated
+    /// after this.
     Reset,
     /// Entries may have been acknowledged before they were synced, since this boot.
     UnsyncedSince(Boot),
@@ -119,6 +121,6 @@ pub enum Change {
 pub struct LogChanges {
     /// Which log.
     pub log: LogId,
-    /// In the order in which they were made.
+    /// The log's changes, in the order in which they were made.
     pub changes: Vec<Change>,
 }

@@ -1,5 +1,8 @@
 //! Reads the journal after a stop or crash, and tells a torn tail from damage.
 //!
+//! Both look like a record with a bad CRC. But a torn record was never acknowledged and can be dropped, while dropping
+//! a damaged one would silently lose acknowledged entries.
+//!
 //! The newest record contains the first sequence number that still counts. The records of a file have the same lap, and
 //! their numbers ascend by one, also from one file to the next. Only the last record may be torn: it was never
 //! acknowledged. A bad record before a valid one is damage to the logs that the valid one lists. If several consecutive
@@ -48,11 +51,11 @@ pub struct Replay {
     pub sequence: u64,
     /// The highest log id seen.
     pub highest_log: u64,
-    /// The lap of the next file, if there was any record.
+    /// The random id (lap) that the records of the next journal file will carry. `None` if the journal has no record.
     pub next_lap: Option<u64>,
-    /// Missing records that still count.
+    /// Runs of missing or damaged records that recovery would have needed.
     pub gaps: Vec<MissingRecords>,
-    /// Files without any record that counts.
+    /// Journal files without any record that recovery needs.
     pub unused_files: Vec<PathBuf>,
 }
 
@@ -149,7 +152,7 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     Ok(replay)
 }
 
-/// Whether a file has a record of that lap among those that do not count.
+/// Whether a file has a record with this lap id, apart from the valid records of the lap that its first record names.
 fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
     let mut window = Window::new(&file.file);
     for position in file.laps.get(&lap).into_iter().flatten() {
@@ -236,7 +239,7 @@ impl ReplayedLog {
         if self.watermark.index < checkpoint.index { checkpoint } else { self.watermark }
     }
 
-    /// Adds the change at this place of a record. Returns whether it counts.
+    /// Adds the change that occupies this range of a record. Returns `false` if it is obsolete.
     fn add_change(
         &mut self,
         change: &Change,

@@ -10,7 +10,7 @@
 //!
 //! The scan does not stop at the first bad record, because only what follows tells a torn write from corruption. A bad
 //! last record may never have been acknowledged. One before a good record was durable, and ending the log there would
-//! silently drop acknowledged entries. This file only collects the evidence, and `replay.rs` judges it.
+//! silently drop acknowledged entries. This file only collects the evidence, and `replay.rs` interprets it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -36,7 +36,7 @@ pub(crate) struct OpenFile {
 pub(crate) struct ScannedFile {
     pub(crate) file: Arc<OpenFile>,
     pub(super) records: Vec<RecordPlace>,
-    /// The header of the last one.
+    /// The header of the file's last valid record.
     pub(super) newest: Option<Header>,
     /// Where the last valid record is followed by an invalid one of the same lap.
     pub(crate) torn: Option<u64>,
@@ -49,7 +49,7 @@ pub(crate) struct ScannedFile {
 pub(super) struct RecordPlace {
     pub(super) sequence: u64,
     pub(super) position: u64,
-    /// Including padding.
+    /// The record's length in bytes, including padding.
     pub(super) length: u64,
 }
 
@@ -70,7 +70,8 @@ pub(crate) fn scan(
     scan_open_file(OpenFile::open(disk, path)?, 0, visit)
 }
 
-/// Scans all files of a journal, but only the beginning of those whose records no longer count. Most of its bytes are in those.
+/// Scans all files of a journal for recovery. Reads only the beginning of files that are no longer needed, which hold
+/// most of the bytes.
 pub(super) fn scan_for_start(disk: &dyn Disk, paths: &[PathBuf]) -> Result<Vec<ScannedFile>, StorageError> {
     let mut files = Vec::new();
     for path in paths {
@@ -201,7 +202,7 @@ impl<'a> Window<'a> {
     }
 }
 
-/// A journal of a newer version must not be taken for a torn one.
+/// Fails if a record has a newer format version, so that it is not mistaken for a torn write.
 fn check_version(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
     match version_of(bytes) {
         Some(found) if found > VERSION => {

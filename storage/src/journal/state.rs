@@ -16,15 +16,15 @@ use super::record::{Boot, Change, Checkpoint, HardState, LogId};
 /// What the journal knows of a log. The first record of each journal file repeats it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LogState {
-    /// How far its segment files are durable.
+    /// How far the log's segment files are durable.
     pub checkpoint: Checkpoint,
     /// How many truncations there were.
     pub truncations: u64,
-    /// Its last entry that is in a record or covered by a checkpoint.
+    /// The log's last entry that is in a journal record or covered by a checkpoint.
     pub last: EntryId,
-    /// Its hard state.
+    /// The log's Raft term, vote and commit index.
     pub hard_state: HardState,
-    /// Whether it has lost durable entries.
+    /// Whether the log has lost durable entries.
     pub is_damaged: bool,
     /// The boot since which entries may have been acknowledged before they were synced.
     pub unsynced_since: Option<Boot>,

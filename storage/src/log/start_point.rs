@@ -1,4 +1,7 @@
-//! A *start point*: the state of a log's machine within its active segment, so that a start need not read all of that segment.
+//! A *start point*: the state of a log's machine at an entry within the active segment.
+//!
+//! Snapshots belong to segment rolls, so a restart would have to read the whole active segment to rebuild the machine.
+//! With a start point, it reads only the entries after that.
 //!
 //! ```text
 //!  0  log id    u64
@@ -7,7 +10,8 @@
 //! 20  machine         up to the end
 //! ```
 //!
-//! It only saves time. So it is not synced, and a file that is missing, damaged or about other entries is ignored.
+//! Invariant: a start point only saves time. So it is not synced, and a file that is missing, damaged or about other
+//! entries is ignored.
 
 use bytes::{Buf, BufMut, Bytes};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
@@ -55,7 +59,8 @@ impl LogHandle {
 }
 
 impl Log {
-    /// Returns the start point, if this log has its entry. Then it also has the same entries before that one.
+    /// Returns the saved machine state from which a restart can continue, if this log contains the entry that it was
+    /// saved at.
     pub fn start_point(&self) -> Option<StartPoint> {
         let mut bytes = atomic_file::read(self.shared.files.disk().as_ref(), &self.shared.dir, FILE_NAME).ok()??;
         let log_id = bytes.try_get_u64().ok()?;

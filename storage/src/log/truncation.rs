@@ -1,7 +1,11 @@
 //! Truncation: removes the newest entries of a log, when a new leader has others in their position.
 //!
-//! The owner first plans a truncation. If it removes anything below a checkpoint, or a whole segment, its journal record has to
-//! be durable before the truncation itself: otherwise a crash in between would look like damage, or bring entries back.
+//! A truncation changes both the segments and the journal. After a crash between the two, a shortened segment could
+//! look like damage, or a replay could bring entries back. So the owner first plans the truncation, and the plan says
+//! which change has to come first.
+//!
+//! Invariant: synced bytes and whole segments are removed only after the truncation's journal record is durable (safety
+//! rule 4).
 
 use std::sync::atomic::Ordering;
 
@@ -107,7 +111,8 @@ impl Log {
 }
 
 impl LogHandle {
-    /// Counts truncations up to this one as done; those that were not carried out never will be.
+    /// Advances the log's truncation counter to this number, which cancels planned truncations that were not carried
+    /// out.
     pub(crate) fn skip_truncations(&self, truncations: u64) {
         let mut state = self.0.state.write();
         state.truncations = state.truncations.max(truncations);

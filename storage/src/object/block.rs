@@ -1,4 +1,4 @@
-//! A block of an object, in memory: what a log's reader does for segments, it does for its batches.
+//! A block of an object in memory, with the same lookups by offset and timestamp as a log's reader.
 
 use std::ops::Range;
 
@@ -21,11 +21,11 @@ pub struct Block {
 /// Where a batch of a block is.
 #[derive(Clone, Copy)]
 struct BatchBounds {
-    /// Its first offset.
+    /// The batch's first offset.
     first: Offset,
-    /// The offset after it.
+    /// The offset after the batch.
     next: Offset,
-    /// The position after it.
+    /// The position after the batch, within its block.
     end: u32,
 }
 
@@ -64,8 +64,8 @@ impl Block {
         Ok(Self { batches, bounds, aborted })
     }
 
-    /// Returns the batch that has the start of `offsets`, or else the next one. It is followed by those that begin before
-    /// their end and fit into `max_bytes`. `None` if the block ends earlier.
+    /// Returns batches from the one that contains `offsets.start`, or else the next one. Further batches follow if they
+    /// begin before `offsets.end` and fit into `max_bytes`. `None` if the block ends earlier.
     pub fn slice(&self, offsets: Range<Offset>, max_bytes: usize, isolation: Isolation) -> Option<BlockSlice> {
         let skipped = self.bounds.partition_point(|batch| batch.next <= offsets.start);
         let (before, rest) = self.bounds.split_at(skipped);

@@ -1,4 +1,8 @@
-//! Objects: a range of a log as one file for a bucket. This folder only makes and reads their bytes.
+//! Objects: a range of a log as one file for a bucket. This folder only encodes and decodes their bytes.
+//!
+//! Each request to a bucket has a high latency and a price, and a consumer rarely needs a whole object. So an object
+//! consists of blocks, each of which one range request fetches, and a trailer that finds a block by offset or
+//! timestamp.
 //!
 //! ```text
 //! object   block..., trailer

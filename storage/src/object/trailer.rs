@@ -20,9 +20,9 @@ pub struct Trailer {
 /// What a trailer says about a block.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BlockInfo {
-    /// The offset after its last batch.
+    /// The offset after the block's last batch.
     pub next_offset: Offset,
-    /// The highest timestamp of its records; -1 if none has one.
+    /// The highest timestamp of the block's records; -1 if none has one.
     pub newest: Timestamp,
     pub(super) position: u64,
     pub(super) batch_bytes: u32,
@@ -67,12 +67,12 @@ impl Trailer {
         Ok(trailer)
     }
 
-    /// Returns the blocks from the one that has an offset on, or from the next one if none has it.
+    /// Returns the blocks from the one that contains `offset`, or from the next one if none contains it.
     pub fn blocks_from(&self, offset: Offset) -> &[BlockInfo] {
         &self.blocks[self.blocks.partition_point(|block| block.next_offset <= offset)..]
     }
 
-    /// The memory that it takes.
+    /// The memory that the decoded trailer takes.
     pub fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.blocks.capacity() * size_of::<BlockInfo>()
     }
@@ -86,7 +86,7 @@ impl Trailer {
         self.blocks.push(block);
     }
 
-    /// Returns its bytes and their CRC.
+    /// Returns the encoded trailer and its CRC.
     pub(super) fn encode(&self) -> (Bytes, u32) {
         let mut bytes = Vec::new();
         for block in &self.blocks {

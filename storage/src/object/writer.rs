@@ -28,13 +28,13 @@ pub struct ObjectWriter {
 
 /// A finished object.
 pub struct ObjectSummary {
-    /// From its first batch to the end of its last one.
+    /// The offsets from the object's first batch to the end of its last one.
     pub offsets: Range<Offset>,
-    /// The highest timestamp of its first batch; -1 if that has none.
+    /// The highest timestamp of the object's first batch; -1 if that has none.
     pub oldest: Timestamp,
     /// The highest timestamp; -1 if no record has one.
     pub newest: Timestamp,
-    /// The length of its blocks.
+    /// The total length of the object's blocks.
     pub block_bytes: u64,
     /// The encoded trailer, which follows the blocks.
     pub trailer: Bytes,
@@ -109,7 +109,8 @@ impl ObjectWriter {
     }
 }
 
-/// The first batch keeps its offsets. If it is unreadable, it stays as the producer sent it.
+/// Removes the records below the log start from the first batch, which keeps its offsets. An unreadable batch stays as
+/// the producer sent it.
 fn trim_first(batches: Bytes, log_start: Offset) -> Result<Bytes, StorageError> {
     let mut rest = batches.clone();
     let Ok(first) = Batch::split_off(&mut rest) else { return Ok(batches) };
@@ -125,7 +126,7 @@ fn trim_first(batches: Bytes, log_start: Offset) -> Result<Bytes, StorageError> 
     Ok([&left[..], &rest[..]].concat().into())
 }
 
-/// Reads a slice, and leaves the page cache to the records that were in it.
+/// Reads a slice, and drops it from the page cache again unless it was cached before.
 fn read_past_cache(slice: &Slice) -> Result<Bytes, StorageError> {
     if let Some(read) = slice.read_resident() {
         return read;

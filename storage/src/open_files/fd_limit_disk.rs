@@ -9,7 +9,7 @@ use super::SegmentFiles;
 use crate::disk::{DirEntry, Disk, DiskFile, OpenMode, Space};
 use crate::error::lacks_descriptors;
 
-/// See the module's documentation.
+/// A disk that closes cached segment files and retries when the process runs out of file descriptors.
 pub(crate) struct FdLimitDisk {
     disk: Arc<dyn Disk>,
     files: Arc<SegmentFiles>,

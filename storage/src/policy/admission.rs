@@ -1,7 +1,11 @@
-//! How many bytes producers may append.
+//! Admission control: how many bytes producers may append.
 //!
-//! A *round* lasts from one flush to the next. Once the next flush is full, a producer may only use its [`Share`]: the size of a
-//! flush, divided among the producers of the last round. So a low-rate producer passes those that saturate the disk.
+//! Producers can fill the page cache faster than the disk flushes it, and one limit for all would make a low-rate
+//! producer wait behind those that saturate the disk. So backpressure applies to each producer separately.
+//!
+//! A *round* lasts from one flush to the next. Once the next flush is full, a producer may only use its [`Share`]: the
+//! size of a flush, divided among the producers of the last round. Shares shrink while write-back lags, and near the
+//! limit of unsynced bytes.
 
 use std::time::Duration;
 
@@ -11,16 +15,17 @@ use crate::limits::RESERVE_ROUND_BYTES;
 /// What producers may append until the next flush begins.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
-    /// Any request may pass until this many bytes were appended.
+    /// Any request is admitted until this many bytes were appended since the last flush.
     pub open_bytes: u64,
-    /// What each producer may still append then.
+    /// The bytes that each producer may still append once `open_bytes` are used up.
     pub share_bytes: u64,
-    /// Shares that were saved up may only be spent until this many bytes were appended. Equal producers would all spend them at once.
+    /// Producers may spend shares saved from earlier flushes only until this many bytes were appended. Otherwise equal
+    /// producers would all spend them at once.
     pub saved_bytes: u64,
 }
 
 impl Round {
-    /// Whether a request may pass, after so many bytes were appended in this round.
+    /// Whether a request of `bytes` is admitted, after `appended_bytes` were appended since the last flush.
     pub fn admits(&self, share: &Share, bytes: usize, appended_bytes: u64, nears_unsynced_limit: bool) -> bool {
         // The shares of an open round are larger than what is left below the limit. The next round has small ones.
         if nears_unsynced_limit && self.open_bytes > 0 {
@@ -35,7 +40,7 @@ impl Round {
 }
 
 impl DiskPolicy {
-    /// Plans the next round, given the number of producers in the last one.
+    /// Plans what producers may append until the next flush, given how many produced since the last one.
     pub fn plan_round(&mut self, producers: u64, nears_unsynced_limit: bool, now: Duration) -> Round {
         // The number falls slowly, because a round may end before most producers have come.
         self.sharers = (self.sharers * 3 / 4).max(producers).max(1);
@@ -60,7 +65,8 @@ impl DiskPolicy {
         self.flush_limit.bytes
     }
 
-    /// Whether producers have to wait for write-back. That keeps the backlog small enough for a switch to syncs.
+    /// Whether producers get backpressure until write-back catches up. That keeps the backlog small enough for a switch
+    /// to segment syncs.
     pub(super) fn holds_producers_back(&self, now: Duration) -> bool {
         // Without flushes, as with `flush.mode=os`, nothing would end the saturation.
         let has_flushes = now < self.flushed_at + self.estimate().memory();

@@ -1,21 +1,29 @@
-//! How much background work may run. It goes to the device in small pieces, so that a flush waits for a piece or two.
+//! How much background work may run.
+//!
+//! A flush waits behind all I/O that is already at the device. So background work goes there in small *pieces*, and a
+//! *window* limits the bytes in flight to what the disk does in a short time. A flush then waits for a piece or two.
+//! Low-priority work is also throttled while write-back lags or syncs saturate the disk.
+//!
+//! Invariant: more than two pieces are in flight only if they fitted into the window when the last one began.
 
 use std::time::Duration;
 
 use super::{DiskPolicy, DiskWork};
 use crate::limits::LARGEST_WINDOW_BYTES;
 
-/// This many pieces share the window. They may run whatever their size, so that one file that hangs does not stop all work.
+/// How many background reads or writes (pieces) share the window. This many may run whatever their size, so that one
+/// hanging file does not stop all work.
 pub(crate) const PIECES: u64 = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Background {
     running_pieces: u64,
     running_bytes: u64,
-    /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
+    /// The bytes of background I/O that were in flight when the running flush began, or have begun since. `None`
+    /// between flushes.
     begun_during_flush: Option<u64>,
     last_flush_ended: Duration,
-    /// No piece was at the device at any time during the last flush.
+    /// Whether no background I/O was in flight at any time during the last flush.
     pub(super) was_flush_alone: bool,
     /// When the next piece of throttled work may start.
     next_yielding_turn: Duration,
@@ -32,12 +40,13 @@ impl DiskPolicy {
         self.window_of(if has_flushes { estimate.window_time() } else { estimate.rate_time() })
     }
 
-    /// Returns the size that the next piece should have.
+    /// Returns the size in bytes for the next read or write of background work.
     pub fn piece_bytes(&self, now: Duration) -> u64 {
         self.window_bytes(now) / PIECES
     }
 
-    /// Returns how long a piece has to pause before it joins its line. Only low-priority work pauses, and only for producers.
+    /// Returns how long background I/O has to pause before it queues. Only low-priority work is throttled, and only in
+    /// favour of producers.
     pub fn plan_pause(&mut self, work: DiskWork, bytes: u64, now: Duration) -> Duration {
         // A disk whose clock stands still takes no time.
         if !work.can_wait() || now.is_zero() {
@@ -56,7 +65,7 @@ impl DiskPolicy {
         turn - now
     }
 
-    /// Whether a piece of this size may go to the device now.
+    /// Whether background I/O of this size may go to the device now.
     pub fn has_room_for(&self, bytes: u64, now: Duration) -> bool {
         let window_bytes = self.window_bytes(now);
         let background = &self.background;
@@ -66,7 +75,8 @@ impl DiskPolicy {
         background.running_pieces < PIECES || background.running_bytes + bytes <= window_bytes
     }
 
-    /// Returns how long the next piece waits for a running flush. That may hang, or wait for a lock that the waiter holds.
+    /// Returns the longest time that background I/O waits for a running flush. The flush may hang, or need a lock that
+    /// the waiter holds.
     pub fn patience(&self) -> Duration {
         2 * self.estimate().flush_time()
     }
@@ -76,14 +86,14 @@ impl DiskPolicy {
         self.background.begun_during_flush = self.background.begun_during_flush.and(Some(0));
     }
 
-    /// Notes that a piece goes to the device.
+    /// Records that a background read or write of this size goes to the device.
     pub fn begin_piece(&mut self, bytes: u64) {
         self.background.running_pieces += 1;
         self.background.running_bytes += bytes;
         self.background.begun_during_flush = self.background.begun_during_flush.map(|begun| begun + bytes);
     }
 
-    /// Notes that the device has done a piece.
+    /// Records that a background read or write has completed.
     pub fn end_piece(&mut self, work: DiskWork, bytes: u64, took: Duration, now: Duration) {
         self.background.running_pieces -= 1;
         self.background.running_bytes -= bytes;
@@ -95,7 +105,7 @@ impl DiskPolicy {
         self.record_work(bytes, took, now);
     }
 
-    /// Whether any piece is at the device.
+    /// Whether any background I/O is in flight.
     pub fn is_busy(&self) -> bool {
         self.background.running_pieces > 0
     }

@@ -1,4 +1,9 @@
-//! What a node knows about a disk: its delay and its rate. The sizes and times of flushes and of background work follow from these.
+//! Estimates a disk's latency (its *delay*) and throughput (its *rate*).
+//!
+//! No fixed size or time suits both a local SSD and a network volume. So the sizes and times of flushes and of
+//! background work derive from these two values, which are measured on the real work. The delay is the minimum of the
+//! last two periods, so one stall does not raise it. The rate rises at once, and falls only to what the disk has done
+//! while it was busy, so an idle disk does not look slow.
 
 use std::time::Duration;
 
@@ -31,7 +36,7 @@ pub(super) struct DiskMeter {
 }
 
 impl DiskEstimate {
-    /// How long a flush may take under a flood.
+    /// How long a flush may take under saturating writes.
     pub fn flush_time(self) -> Duration {
         (FLUSH_DELAYS * self.delay).clamp(FLUSH_TIME, LONGEST_FLUSH_TIME + self.window_time())
     }
@@ -46,17 +51,18 @@ impl DiskEstimate {
         RATE_FLUSHES * self.flush_time()
     }
 
-    /// For how long a flush counts as recent.
+    /// How long a flush or a latency measurement counts as recent.
     pub(super) fn memory(self) -> Duration {
         DISK_MEMORY.max(MEMORY_DELAYS * self.delay)
     }
 
-    /// What a read from the device fetches at least. A shorter one would mostly wait, and the next bytes are usually wanted too.
+    /// The minimum size of a read from the device. A shorter one would be dominated by latency, and the next bytes are
+    /// usually wanted too.
     pub fn least_read_bytes(self) -> u64 {
         self.bytes_in(2 * self.delay).clamp(LEAST_COLD_READ_BYTES as u64, WIDEST_COLD_READ_BYTES)
     }
 
-    /// The bytes that the disk does in this time.
+    /// The bytes that the disk transfers in this time, at its estimated throughput.
     pub fn bytes_in(self, time: Duration) -> u64 {
         (self.rate as f64 * time.as_secs_f64()) as u64
     }
@@ -68,7 +74,8 @@ impl DiskMeter {
         now >= period_began + self.estimate.memory()
     }
 
-    /// The delay is the shortest of two periods. So neither one stall nor a wait for a processor raises it.
+    /// Records a latency sample. The estimate is the minimum over two periods, so neither one stall nor a wait for a
+    /// CPU raises it.
     pub(super) fn record_delay(&mut self, took: Duration, now: Duration) {
         let is_outdated = self.is_delay_outdated(now);
         match self.newest_delay {
@@ -83,14 +90,15 @@ impl DiskMeter {
         }
     }
 
-    /// Lowers a delay that a large flush contradicts. After a long stall, its next measurement may be minutes away.
+    /// Halves the estimated latency if a flush took less than half of it. After a long stall, the next measurement may
+    /// be minutes away.
     pub(super) fn check_delay(&mut self, flush_took: Duration) {
         if flush_took < self.estimate.delay / 2 {
             self.estimate.delay /= 2;
         }
     }
 
-    /// Counts work that has just ended. The rate rises at once to what the disk has shown.
+    /// Records completed I/O. The estimated throughput rises at once to what was observed.
     pub(super) fn record_work(&mut self, bytes: u64, took: Duration, now: Duration) {
         self.busy = (self.busy + took).min(now.saturating_sub(self.began));
         // A pause must not thin out the work after it.
@@ -106,7 +114,8 @@ impl DiskMeter {
         self.estimate.rate = self.estimate.rate.max(per_second(self.bytes, elapsed));
     }
 
-    /// Ends the measurement if it is long enough. The rate falls to what the disk has done while it had work.
+    /// Ends the throughput measurement if it has run long enough. The estimate falls to the throughput while the disk
+    /// was busy.
     pub(super) fn end_measurement(&mut self, now: Duration) {
         if now >= self.began + self.estimate.rate_time() {
             self.estimate.rate = self.estimate.rate.min(per_second(self.bytes, self.busy));

@@ -1,4 +1,9 @@
-//! What a flush does with each log, what the policy learns from it, and when the next flush begins.
+//! Plans each flush, and learns from its result.
+//!
+//! The journal makes many logs durable with one fsync, but writes their bytes twice. Syncing a segment writes them
+//! once, but costs an fsync for each log, and also writes the log's *backlog*: dirty bytes that earlier flushes have
+//! journalled. So a [`FlushPlan`] syncs only logs with many new bytes and a limited backlog, and journals the rest. On
+//! a saturated disk, the next flush may also wait briefly for more bytes ([`GrowthWait`]).
 
 use std::time::Duration;
 
@@ -7,15 +12,17 @@ use super::period::Period;
 use super::{DiskPolicy, WritePath};
 use crate::limits::{OPERATION_BYTES, SEGMENT_SYNC_BYTES};
 
-/// A large flush has this many times the least bytes for a sync: 128 KiB. A smaller one says nothing about the bandwidth.
+/// A flush counts as large from this multiple of the minimum size for a segment sync: 128 KiB. A smaller one says
+/// nothing about bandwidth.
 const LARGE_FLUSH_FACTOR: usize = 16;
-/// Syncs need this many times the least bytes for each log on average: 32 KiB. Shorter ones write mostly metadata.
+/// Segment syncs are used only if logs average this multiple of the minimum size for a sync: 32 KiB. Shorter syncs
+/// write mostly metadata.
 const AVERAGE_FACTOR: usize = 4;
 /// A sync waits for the disk this many times: for the bytes, for the file system's metadata, and for its commit.
 const SYNC_DELAYS: u32 = 3;
-/// An overfull flush may sync this many times its own bytes of further backlog.
+/// A flush far above its size limit may also sync a backlog of up to this multiple of its own bytes.
 const CATCH_UP_FACTOR: u64 = 2;
-/// A flush stops waiting to grow once nothing has arrived for this long.
+/// A flush that waits for more bytes begins once nothing has arrived for this long.
 const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 
 /// What a flush has spent its time on.
@@ -30,13 +37,13 @@ pub struct FlushTime {
 /// A flush that has ended.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FlushObservation {
-    /// The bytes of its entries.
+    /// The bytes of the flushed entries.
     pub bytes: usize,
-    /// The number of its logs.
+    /// The number of flushed logs.
     pub logs: usize,
-    /// What its syncs have written.
+    /// What the flush's segment syncs have written.
     pub synced: SyncedBytes,
-    /// How long it took.
+    /// How long the flush took.
     pub time: FlushTime,
     /// How long producers had been nearly idle when the flush ended.
     pub silence: Duration,
@@ -51,17 +58,18 @@ pub struct SyncedBytes {
     pub new: usize,
     /// The synced bytes that earlier flushes have journalled.
     pub backlog: u64,
-    /// The number of logs that they are in.
+    /// The number of logs whose segments are synced.
     pub logs: usize,
 }
 
 /// How the next flush makes its logs durable.
 #[derive(Clone, Copy, Debug)]
 pub struct FlushPlan {
-    /// `None` if the disk is not saturated.
+    /// Whether a saturated disk uses the journal or segment syncs. `None` if the disk is not saturated.
     path: Option<WritePath>,
     least_segment_sync_bytes: usize,
-    /// A sync also writes what earlier flushes have journalled, and all replicas wait for that. This limits those bytes.
+    /// Limit for the backlog that this flush syncs: bytes that earlier flushes have journalled. All replicas wait while
+    /// they are written.
     most_backlog: u64,
     most_synced_logs: usize,
     /// While producers wait for write-back, the most bytes that they add to a flush. One with more is *overfull*.
@@ -80,8 +88,9 @@ pub enum LogPlan {
     JournalAndSyncSoon,
 }
 
-/// A wait for the next requests of the producers that a flush has answered. Otherwise they would split into two groups that take
-/// turns, and each flush would have half the size for nearly the same time.
+/// A short delay before a flush, to batch the next requests of the producers that the last flush has answered.
+/// Otherwise they would split into two alternating groups, and each flush would have half the size for nearly the same
+/// time.
 #[derive(Clone, Copy, Debug)]
 pub struct GrowthWait {
     expected_bytes: usize,
@@ -132,13 +141,13 @@ impl DiskPolicy {
         self.choice.path().is_some()
     }
 
-    /// Whether flushes need all of the disk. Otherwise the journal would be faster than syncs.
+    /// Whether flushes that sync segments saturate the disk.
     pub fn is_filled_by_syncs(&self, now: Duration) -> bool {
         let is_flushing = now < self.flushed_at + self.estimate().rate_time();
         is_flushing && self.choice.path() == Some(WritePath::Sync)
     }
 
-    /// Whether the delay has to be measured with an empty flush, because no small flush has shown it lately.
+    /// Whether the disk's latency has to be measured with an empty flush, because no small flush has shown it lately.
     pub fn is_delay_outdated(&self, now: Duration) -> bool {
         self.meter.is_delay_outdated(now)
     }
@@ -216,7 +225,8 @@ impl FlushObservation {
         (1..=OPERATION_BYTES).contains(&(self.bytes as u64)) && self.synced.new == 0
     }
 
-    /// A load that the disk can bear keeps arriving during a flush. Producers that wait for it fall silent.
+    /// Whether producers stopped sending during the flush, which shows that they wait for it. A load that the disk can
+    /// sustain keeps arriving.
     fn has_silenced_producers(&self) -> bool {
         self.silence >= self.time.total() / 3
     }
@@ -251,7 +261,7 @@ impl FlushPlan {
         (plans, synced)
     }
 
-    /// Whether the disk is saturated, and the write path is that of syncs.
+    /// Whether the disk is saturated, and flushes sync segments instead of using the journal.
     pub fn is_syncing(&self) -> bool {
         self.path == Some(WritePath::Sync)
     }
@@ -265,8 +275,8 @@ impl FlushPlan {
         has_long_syncs.then_some(self.least_segment_sync_bytes)
     }
 
-    /// Returns the plan for a flush of this size. An overfull one has entries of other leaders, which do not wait for write-back.
-    /// In the journal, they would build up a backlog that no later sync could take on.
+    /// Returns the plan for a flush of this size. One far above the limit syncs its segments: it has entries of other
+    /// leaders, which get no backpressure, and journalling them would build a backlog that no later sync could absorb.
     fn adjusted_to(self, bytes: u64) -> Self {
         if self.overfull_above.is_none_or(|full| bytes <= full) {
             return self;
@@ -274,7 +284,7 @@ impl FlushPlan {
         Self { path: Some(WritePath::Sync), most_backlog: self.most_backlog + CATCH_UP_FACTOR * bytes, ..self }
     }
 
-    /// Returns from how many new bytes on a log is synced.
+    /// Returns the number of new bytes from which a log's segments are synced instead of journalled.
     fn least_synced_bytes(&self, logs: impl Iterator<Item = usize>) -> usize {
         match self.path {
             Some(WritePath::Journal) => LARGEST_FLUSH_BYTES as usize,
@@ -295,7 +305,7 @@ impl FlushPlan {
 }
 
 impl GrowthWait {
-    /// How often to look at the queue.
+    /// How often a delayed flush polls the flush queue.
     pub const STEP: Duration = Duration::from_micros(100);
 
     /// Whether the flush should begin. `silence` is the time since the last bytes have arrived, within this wait.

@@ -1,16 +1,22 @@
-//! How many bytes may wait for the next flush, and how many logs it syncs: about what the disk flushes in [`DiskEstimate::flush_time`].
+//! How many bytes may wait for the next flush, and how many logs it syncs.
+//!
+//! A larger flush has more throughput, but a higher latency. After each large flush, the limits move towards what the
+//! disk would flush in about [`DiskEstimate::flush_time`].
+//!
+//! Invariant: the byte limit stays between `LEAST_BYTES` and `LARGEST_FLUSH_BYTES`.
 
 use std::time::Duration;
 
 use super::DiskEstimate;
 use crate::limits::UNFLUSHED_BYTES;
 
-/// A flush of many logs may take longer, so that each has enough bytes for a sync, which writes them only once.
+/// Extra time that a flush may take for each log, so that each has enough bytes for a segment sync, which writes them
+/// only once.
 const TIME_PER_LOG: Duration = Duration::from_micros(750);
 const MOST_COUNTED_LOGS: usize = 100;
 const LEAST_BYTES: u64 = 256 << 10;
 const FIRST_BYTES: u64 = 1 << 20;
-/// Upper limit of the flush size. Two flushes of this size still leave room for low-rate producers below
+/// Upper limit of the flush size. Two flushes of this size still leave space for low-rate producers below
 /// `UNFLUSHED_BYTES`, where all producers wait.
 pub(super) const LARGEST_FLUSH_BYTES: u64 = UNFLUSHED_BYTES as u64 * 3 / 8;
 
@@ -26,7 +32,7 @@ impl FlushLimit {
         Self { bytes: FIRST_BYTES, synced_logs: MOST_COUNTED_LOGS }
     }
 
-    /// Adapts to a flush. One that was far below the limit says nothing about it.
+    /// Adapts the byte limit to the duration of a flush. Ignores flushes below half the limit.
     pub(super) fn record(&mut self, bytes: u64, logs: usize, took: Duration, disk: DiskEstimate) {
         if bytes < self.bytes / 2 {
             return;
@@ -40,7 +46,8 @@ impl FlushLimit {
         self.bytes = self.bytes.midpoint(fitting).clamp(LEAST_BYTES, LARGEST_FLUSH_BYTES);
     }
 
-    /// Adapts to the syncs of a flush. The limit of bytes comes first, so they may take twice as long as that intends.
+    /// Adapts the number of logs that a flush may sync. The syncs may take twice the target time, so that the byte
+    /// limit applies first.
     pub(super) fn record_syncs(&mut self, logs: usize, took: Duration, disk: DiskEstimate) {
         if logs < self.synced_logs / 2 {
             return;
@@ -50,7 +57,7 @@ impl FlushLimit {
     }
 }
 
-/// Returns how long a flush of so many logs should take.
+/// Returns the target duration of a flush with this number of logs.
 fn goal(logs: usize, disk: DiskEstimate) -> Duration {
     disk.flush_time() + TIME_PER_LOG * logs.min(MOST_COUNTED_LOGS) as u32
 }
@@ -59,7 +66,8 @@ fn goal(logs: usize, disk: DiskEstimate) -> Duration {
 mod tests {
     use super::*;
 
-    /// Returns the milliseconds of a flush after a while under a flood, to which so many leaders add their limit.
+    /// Returns the duration of a flush in ms after a while of saturating writes, to which `leaders` leaders each add
+    /// their limit.
     fn flush_ms(mb_per_second: u64, delay_ms: u64, logs: usize, leaders: u64) -> u64 {
         let time_of = |bytes| Duration::from_micros(1000 * delay_ms + bytes / mb_per_second);
         let mut limit = FlushLimit::new();

@@ -1,5 +1,9 @@
 //! The disk policy: how flushes, producers and background work share one disk.
 //!
+//! Unregulated, background work and saturating producers fill the device's queue, and every fsync waits behind them.
+//! The policy measures the disk, paces background work, applies backpressure to producers, and chooses how each flush
+//! writes.
+//!
 //! [`DiskPolicy`] takes observations (`record_…`, `begin_…`, `end_…`) and returns plans (`plan_…`). It has no lock, reads no
 //! clock and does no I/O, so a node's threads and the simulator run the same rules. docs/internals/disk.md describes them.
 //!
@@ -42,10 +46,10 @@ pub struct DiskPolicy {
     period: Period,
     /// When the last flush was recorded.
     flushed_at: Duration,
-    /// Write-back needs more of the disk than its turns give it.
+    /// Whether dirty bytes accumulate faster than write-back can write them.
     is_write_back_lagging: bool,
     flush_limit: FlushLimit,
-    /// Among how many producers the last round was divided.
+    /// The number of producers among which the bytes of the last flush were divided.
     sharers: u64,
     background: Background,
 }
@@ -80,7 +84,7 @@ impl DiskPolicy {
         self.choice.forced = Some(path);
     }
 
-    /// Returns the delay and the rate of the disk.
+    /// Returns the measured latency and throughput of the disk.
     pub fn estimate(&self) -> DiskEstimate {
         self.meter.estimate
     }

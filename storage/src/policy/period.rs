@@ -8,7 +8,7 @@ pub(super) struct Period {
     pub(super) length: Duration,
     /// The time for which producers have waited for the disk.
     pub(super) producers_waited: Duration,
-    /// The time that flushes have waited for their bytes, as opposed to the latency.
+    /// The time that flushes spent transferring bytes, without the disk's fixed latency.
     pub(super) busy: Duration,
     pub(super) has_write_back_lagged: bool,
     pub(super) flushed_bytes: u64,
@@ -16,12 +16,13 @@ pub(super) struct Period {
     pub(super) journalled_bytes: u64,
     /// Bytes of earlier flushes that were written again, by write-back or by a sync.
     pub(super) rewritten_bytes: u64,
-    /// A new journal file has taken part of the disk. That happens mostly in the first seconds of a load.
+    /// Whether zeroing a new journal file used part of the disk's bandwidth. That happens mostly in the first seconds
+    /// of a load.
     pub(super) has_created_journal_file: bool,
 }
 
 impl Period {
-    /// Returns the bytes per second that the disk could sustain in this way.
+    /// Returns the bytes per second that the disk could sustain on the write path of this period.
     pub(super) fn throughput(&self) -> f64 {
         // A byte that has yet to be written again is only half done. That costs nothing as far as the disk has bandwidth to spare.
         let added_backlog = self.journalled_bytes as f64 - self.rewritten_bytes as f64;
@@ -34,7 +35,7 @@ impl Period {
         if self.has_write_back_lagged { 1.0 } else { self.busy.div_duration_f64(self.length) }
     }
 
-    /// Whether a large part of its work was the backlog of earlier periods.
+    /// Whether much of this period's I/O wrote back bytes that earlier periods had journalled.
     pub(super) fn has_reduced_backlog(&self) -> bool {
         self.rewritten_bytes > self.journalled_bytes.max(self.flushed_bytes / 4)
     }

@@ -1,16 +1,18 @@
 //! What one producer may still append while the next flush is full.
 
-/// A token bucket that each round refills. A producer that waits saves up its shares, so a large request gets its turn too.
+/// One producer's token bucket, which each flush refills. A waiting producer accumulates tokens, so a large request is
+/// admitted eventually.
 #[derive(Debug, Default)]
 pub struct Share {
     round: u64,
     bytes: u64,
-    /// The size of a request that had to wait. So much is kept from one round to the next.
+    /// The size of a request that had to wait. Up to this many tokens carry over from one flush to the next.
     saves_for: u64,
 }
 
 impl Share {
-    /// Adds the bytes of a round. Returns `false` if it has got them already.
+    /// Refills the token bucket with `bytes` for this round (the time between two flushes). Returns `false` if that was
+    /// done already.
     pub fn renew(&mut self, round: u64, bytes: u64) -> bool {
         if self.round == round {
             return false;

@@ -1,4 +1,4 @@
-//! The kinds of work that share a disk with the flushes, and the order of their turns.
+//! The kinds of background work that share a disk with the flushes, and the order in which they are served.
 
 use std::collections::VecDeque;
 
@@ -19,7 +19,7 @@ pub enum DiskWork {
     Replication,
     /// Reads and writes segments to compact them.
     Compaction,
-    /// Reads for the bucket.
+    /// Reads segments to upload them to the bucket.
     Upload,
     /// Verifies old segments.
     Scrub,
@@ -38,32 +38,33 @@ impl DiskWork {
         Self::Scrub,
     ];
 
-    /// Whether it has a lower priority than the writes of producers. A commit may wait for replication, and the scrub has a low rate anyway.
+    /// Whether this work has a lower priority than the writes of producers. Replication does not, because a commit may
+    /// wait for it, and the scrub has a low rate anyway.
     pub(super) fn can_wait(self) -> bool {
         matches!(self, Self::Read | Self::ReadAhead | Self::Compaction | Self::Upload)
     }
 }
 
-/// The waiters for a turn. Kinds of work are served round-robin, and the waiters of a kind in the order of their arrival.
+/// The threads that wait for the disk. Kinds of work are served round-robin, and the waiters of one kind in FIFO order.
 #[derive(Debug)]
 pub struct WorkLines<W> {
     lines: [VecDeque<W>; KINDS],
-    /// The kind that had the last turn.
+    /// The kind of work that was served last.
     last_kind: usize,
 }
 
 impl<W> WorkLines<W> {
-    /// Adds a waiter at the end of its line.
+    /// Adds a waiter to the queue of its kind of work.
     pub fn join(&mut self, work: DiskWork, waiter: W) {
         self.lines[work as usize].push_back(waiter);
     }
 
-    /// Returns the waiter that has the next turn.
+    /// Returns the waiter that is served next.
     pub fn next(&self) -> Option<&W> {
         (1..=KINDS).find_map(|step| self.lines[(self.last_kind + step) % KINDS].front())
     }
 
-    /// Removes the first waiter of a kind, whose turn begins.
+    /// Removes the first waiter of a kind, whose I/O now begins.
     pub fn leave(&mut self, work: DiskWork) {
         self.lines[work as usize].pop_front();
         self.last_kind = work as usize;

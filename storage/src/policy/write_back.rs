@@ -37,7 +37,7 @@ impl DiskPolicy {
         self.period.has_write_back_lagged |= self.is_write_back_lagging;
     }
 
-    /// Returns the size of the next piece of write-back. It outgrows those of other work as the unsynced bytes near their limit.
+    /// Returns the size of the next write of write-back. It grows as the unsynced bytes near their limit.
     pub fn write_back_piece_bytes(&self, unsynced_bytes: u64, unsynced_limit_bytes: u64, now: Duration) -> u64 {
         let pieces = 1 + URGENT_PIECES * unsynced_bytes / unsynced_limit_bytes.max(1);
         pieces.min(URGENT_PIECES) * self.piece_bytes(now)
@@ -48,7 +48,7 @@ impl DiskPolicy {
         (DIRTY_PIECES + LAGGING_PIECES) * self.paced_piece_bytes()
     }
 
-    /// Returns the size that a piece has beside flushes.
+    /// Returns the size that one background read or write has while flushes run.
     pub(super) fn paced_piece_bytes(&self) -> u64 {
         self.window_of(self.estimate().window_time()) / PIECES
     }

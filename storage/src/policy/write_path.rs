@@ -15,12 +15,12 @@ const SATURATED_FROM: f64 = 0.5;
 const SATURATED_UNTIL: f64 = 0.25;
 /// The weight of the newest period in the moving average of the throughput.
 const NEWEST_WEIGHT: f64 = 0.25;
-/// A trial already fails in its transition if the other path is this many times as fast.
+/// A trial of a write path ends during its warm-up if the other path is this many times as fast.
 const HOPELESS_RATIO: f64 = 1.4;
 /// The disk or the load has changed if the throughput differs by this ratio from that before the last trial.
 const CHANGE_RATIO: f64 = 1.25;
 
-/// The saturated time between two switches, unless a trial fails.
+/// How long the disk has to be saturated between two switches of the write path, unless a trial fails.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(8);
 /// The saturated time between two switches of the write path while syncs keep the disk busy at a steady rate. The
 /// journal could hardly be faster then, and a trial costs the most.
@@ -42,7 +42,7 @@ pub(super) struct PathChoice {
     pressure: f64,
     is_saturated: bool,
     path: WritePath,
-    /// The moving average of its throughput, in bytes per second.
+    /// The moving average of the current write path's throughput, in bytes per second.
     throughput: f64,
     /// The average throughput of the other write path when it was last used, in bytes per second.
     other_throughput: f64,
@@ -50,12 +50,12 @@ pub(super) struct PathChoice {
     stint: Stint,
 }
 
-/// The saturated time since the last switch.
+/// The measurements of the current write path since the last switch.
 #[derive(Debug, Default)]
 struct Stint {
     is_trial: bool,
     length: Duration,
-    /// The periods that said little about the path.
+    /// The number of warm-up periods after the switch, which say little about the write path.
     transitions: u32,
     /// The periods that were measured.
     periods: u32,
@@ -124,7 +124,8 @@ impl PathChoice {
         }
     }
 
-    /// Counts a pause of any length as one period without pressure. So the next burst of a load finds the path of the last one.
+    /// Records an idle time of any length as one period without load, so that the next burst starts on the same write
+    /// path.
     pub(super) fn record_pause(&mut self) {
         self.add_pressure(0.0);
     }
@@ -193,7 +194,8 @@ mod tests {
         }
     }
 
-    /// Returns the first letters of the paths of so many periods, in which the journal and syncs have these rates.
+    /// Returns the first letters of the write paths of `periods` periods, in which the journal and syncs have these
+    /// rates.
     fn paths(choice: &mut PathChoice, periods: usize, journal: u64, sync: u64) -> String {
         let mut letters = String::new();
         for _ in 0..periods {

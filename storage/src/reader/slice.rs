@@ -25,9 +25,9 @@ pub struct Slice {
     pub(super) skipped: Vec<InternalFrame>,
     /// The offset of the first record.
     pub first: Offset,
-    /// Where they begin in the file.
+    /// The position in the file at which the batches begin.
     pub position: u64,
-    /// Where they end in the file.
+    /// The position in the file at which the slice ends.
     pub end: u64,
     /// The length of the batches in bytes.
     pub length: usize,
@@ -48,7 +48,8 @@ impl Slice {
         self.ranges_within(self.position..self.end)
     }
 
-    /// Appends what at most `most` bytes of the file hold of the batches, without a check. Returns where to continue.
+    /// Reads at most `most` bytes of the file from `from` on, and appends the batch bytes among them to `to`, without a
+    /// CRC check. Returns where to continue.
     pub fn copy(&self, from: u64, most: usize, to: &mut Vec<u8>) -> io::Result<u64> {
         let end = self.end.min(from + most as u64);
         let start = to.len();
@@ -68,15 +69,15 @@ impl Slice {
             && self.segment.is_resident(self.file.as_ref(), self.position, self.end - self.position)
     }
 
-    /// Whether this process wrote or checked so many of the following bytes, or the rest of the segment. Asks no disk, so they may
-    /// have left the memory since.
+    /// Whether this process wrote or verified the `bytes` after this slice, or the rest of the segment. Does not check
+    /// whether they are still cached.
     pub fn is_followed_by_trusted(&self, bytes: usize) -> bool {
         let last = self.segment.content.read().end;
         self.end >= last || self.segment.is_trusted(self.end, last.min(self.end + bytes as u64))
     }
 
-    /// If they are not in memory, has the device read them together with up to `following` more bytes. So a reader of many slices
-    /// pays the delay of the disk only once.
+    /// If the slice is not cached, reads it into the page cache together with up to `following` more bytes. A reader of
+    /// many slices then pays the disk's latency only once.
     pub fn prefetch(&self, following: usize) {
         let file = self.file.as_ref();
         let step = LEAST_COLD_READ_BYTES;
@@ -105,7 +106,7 @@ impl Slice {
         self.verified(self.segment.read_in(self.file.as_ref(), self.position, self.span())?)
     }
 
-    /// The length in the file.
+    /// The length of the slice in the file, including internal frames.
     fn span(&self) -> usize {
         (self.end - self.position) as usize
     }
@@ -118,7 +119,8 @@ impl Slice {
         starts.zip(ends).map(|(start, end)| start..end).filter(|range| !range.is_empty())
     }
 
-    /// Moves the batches among the bytes from a position of the file to the front. Returns their length.
+    /// Removes the internal frames from bytes that were read at `position`, by moving the batches to the front. Returns
+    /// their length.
     fn keep_batches(&self, bytes: &mut [u8], position: u64) -> usize {
         let mut kept = 0;
         for range in self.ranges_within(position..position + bytes.len() as u64) {

@@ -16,18 +16,18 @@ const MAX_BATCHES: usize = 20_000;
 /// The records from an offset on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Unread {
-    /// Their number. It includes those of open transactions, and those that compaction has removed.
+    /// The number of unread records, including those of open transactions and those that compaction has removed.
     pub records: i64,
-    /// The highest timestamp that the batch of the first one claims.
+    /// The maximum timestamp in the header of the batch with the first unread record.
     pub since: Option<Timestamp>,
 }
 
-/// Batches that count, or do not count, together.
+/// The totals of a group of batches that are visible or invisible together, such as those of one transaction.
 #[derive(Clone, Copy, Default)]
 struct Batches {
     count: usize,
     offsets: i64,
-    /// Offset and timestamp of the first one.
+    /// Offset and timestamp of the first batch.
     first: Option<(i64, i64)>,
 }
 
@@ -46,7 +46,7 @@ struct Tally {
     visible: Batches,
     /// Transactions whose marker has not come yet, by producer.
     open: BTreeMap<i64, Batches>,
-    /// Offsets of markers and aborted records.
+    /// The number of offsets that markers and aborted records take.
     invisible: i64,
 }
 

@@ -21,7 +21,7 @@ impl Segment {
         dirty.start..end
     }
 
-    /// Takes a step ahead of [`Self::sync_file`], which reports all errors.
+    /// Starts or awaits the write-back of a range. The next [`Self::sync_file`] reports any error.
     pub(crate) fn write_back(&self, step: WriteBack, range: Range<u64>) {
         self.slot.write_back(step, range);
     }

@@ -23,7 +23,7 @@ pub(crate) struct Outline {
     next_index: Index,
     max_timestamp: i64,
     waiting_since: i64,
-    /// The term of its last entry.
+    /// The term of the segment's last entry.
     term: LeaderEpoch,
     internal_frames: NonZeroU32,
     aborted_transactions: u32,
@@ -46,7 +46,7 @@ pub(crate) struct Overview {
     pub(crate) is_sealed: bool,
     pub(crate) is_synced: bool,
     pub(crate) has_aborted_transactions: bool,
-    /// Since when its records wait for compaction, once that was asked.
+    /// The time since which the segment's records have waited for compaction, if that was computed.
     pub(crate) waiting_since: Option<Timestamp>,
     timestamps: SegmentTimestamps,
 }
@@ -57,12 +57,12 @@ impl Overview {
         self.timestamps.highest().map(Timestamp)
     }
 
-    /// Whether the highest timestamp was read from the records, or at least one that is `until` or later.
+    /// Whether the timestamps of all records were read, or one was found that is `until` or later.
     pub(crate) fn is_max_timestamp_certain(&self, until: i64) -> bool {
         self.timestamps.is_certain(self.end, until)
     }
 
-    /// Whether only an older version has set the timestamps, from the headers.
+    /// Whether the timestamps come only from batch headers, because an older version indexed the segment.
     pub(crate) fn has_only_claimed_timestamps(&self) -> bool {
         self.timestamps.is_only_claimed()
     }
@@ -138,8 +138,8 @@ impl Segment {
         }
     }
 
-    /// Returns its outline, unless it has something that would be lost without the segment: unsynced bytes, the error
-    /// of a sync, an index that is in no file, or a file that has lost its name.
+    /// Returns the summary from which the segment can be loaded again. `None` if unloading would lose something:
+    /// unsynced bytes, an fsync error, an index that is only in memory, or a deleted file.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let content = self.content.read();
         let is_final = content.is_sealed && content.synced == content.end && !content.is_replaced;
@@ -173,7 +173,7 @@ impl Segment {
     }
 }
 
-/// The start of a term that has the whole segment.
+/// Returns the start of the term for a segment whose entries all have that term.
 fn only_term(epoch: LeaderEpoch, content: &SegmentContent) -> TermStart {
     TermStart { epoch, from_index: content.first_index, from_offset: content.base_offset }
 }

@@ -1,5 +1,8 @@
 //! The index of a segment: its older part in the index file, and its recent part in memory.
 //!
+//! Writing the index with each append would add a write to each, and keeping all of it in memory would not scale to
+//! many large segments.
+//!
 //! The file is written for all synced bytes when the segment is sealed, and in between whenever the recent part has
 //! reached its limit, or those of all active segments have exceeded their [`RowBudget`]. If a page of the file turns out to
 //! be damaged, that part is rebuilt from the segment.
@@ -24,27 +27,29 @@ use crate::scheduler::Blocking;
 /// The active segment gets a new index after this many bytes, so that a start reads no more than that.
 const INDEX_EVERY: u64 = SYNC_BYTES;
 
-/// Which part of a segment's index is where.
+/// A segment's index: the older part in its file, and the recent part in memory.
 #[derive(Default)]
 pub(super) struct SegmentIndex {
     stored: Stored,
     pub(super) recent: SegmentRows,
-    /// The length of the segment when writing the file was last tried.
+    /// The length of the segment at the last attempt to write the index file.
     tried_at: u64,
-    /// Rows, internal frames and aborted transactions since then.
+    /// The number of rows, internal frames and aborted transactions added since the last attempt to write the index
+    /// file.
     added: usize,
-    /// The segment as it was when the file became due. A busy segment is never synced up to its very end.
+    /// The state of the segment when a new index file became due. The file describes this state, because a busy segment
+    /// is never synced up to its very end.
     due: Option<Summary>,
     /// Whether writing the file was tried for the whole sealed segment.
     is_final: bool,
-    /// Counts `recent` while the segment is active or waits for a sync.
+    /// Counts the rows in memory against the store's budget, while the segment is active or waits for a sync.
     account: Option<RowAccount>,
 }
 
 /// The part that is read from the index file.
 #[derive(Clone, Copy, Default)]
 struct Stored {
-    /// Bytes of the segment; 0 if everything is in memory.
+    /// The bytes of the segment that the index file covers; 0 if the whole index is in memory.
     bytes: u64,
     internal: usize,
     aborted: usize,
@@ -81,7 +86,7 @@ impl SegmentIndex {
         self.due.is_some() || self.is_far_over_budget()
     }
 
-    /// Whether it has rows to spare, and all segments together have far too many.
+    /// Whether this index has rows that could leave the memory, and the store's budget for rows is far exceeded.
     pub(super) fn is_far_over_budget(&self) -> bool {
         self.account.as_ref().is_some_and(|account| account.bytes() > 0 && account.budget().is_far_exceeded())
     }
@@ -96,7 +101,7 @@ impl SegmentIndex {
         self.stored.bytes == 0 || self.recent.rows.first().is_some_and(|row| row.position <= position)
     }
 
-    /// Forgets what follows a truncation. Everything is in memory, and the file is gone.
+    /// Removes the index items after a truncation. The whole index must be in memory, and its file deleted.
     pub(super) fn truncate(&mut self, position: u64, next_offset: Offset) {
         let mut recent = std::mem::take(&mut self.recent);
         recent.rows.retain(|row| row.position < position);
@@ -105,7 +110,8 @@ impl SegmentIndex {
         *self = Self { recent, account: self.account.take(), ..Self::default() };
     }
 
-    /// Drops what the file has now, except the rows from `rows_from` on, as far as they are few.
+    /// Frees the items that the index file now holds. Keeps the rows from position `rows_from` on in memory, if they
+    /// are few.
     fn store(&mut self, summary: &Summary, rows_from: Option<u64>) {
         let SegmentRows { rows, internal, aborted } = &mut self.recent;
         let covered = rows.partition_point(|row| row.position < summary.bytes);
@@ -121,7 +127,7 @@ impl SegmentIndex {
         self.recount();
     }
 
-    /// Brings the account up to date, after the recent part has changed.
+    /// Updates this segment's part of the memory budget after its rows in memory have changed.
     fn recount(&mut self) {
         let Some(account) = &mut self.account else { return };
         let SegmentRows { rows, internal, aborted } = &self.recent;
@@ -142,12 +148,12 @@ impl SegmentContent {
         }
     }
 
-    /// Whether it is sealed and writing its index was not yet tried.
+    /// Whether the segment is sealed, and writing its index was not yet tried.
     pub(crate) fn needs_index(&self) -> bool {
         self.is_sealed && !self.index.recent.rows.is_empty() && !self.index.is_final
     }
 
-    /// The part of its index that is in memory.
+    /// The part of the segment's index that is in memory.
     pub(crate) fn recent_rows(&self) -> &SegmentRows {
         &self.index.recent
     }
@@ -228,7 +234,7 @@ impl Segment {
         Ok(())
     }
 
-    /// The positions of its first internal frames.
+    /// Returns the positions of the segment's first `most` internal frames.
     pub(crate) fn internal_frames(&self, most: usize) -> Result<Vec<InternalFrame>, StorageError> {
         let mut frames = Vec::new();
         self.visit_internal(&self.content.read(), 0, &mut |frame| {
@@ -312,19 +318,20 @@ impl Segment {
         }
     }
 
-    /// Counts its rows against a budget from now on, or against none.
+    /// Counts the segment's index rows against this memory budget from now on, or against none.
     pub(crate) fn count_rows_in(&self, budget: Option<&Arc<RowBudget>>) {
         let index = &mut self.content.write().index;
         index.account = budget.map(RowBudget::open_account);
         index.recount();
     }
 
-    /// The bytes of its rows that count against the budget.
+    /// The bytes of the segment's index rows that count against the memory budget.
     pub(crate) fn row_bytes(&self) -> usize {
         self.content.read().index.account.as_ref().map_or(0, RowAccount::bytes)
     }
 
-    /// Moves its rows to the index file: those of synced bytes now, and the others at the next sync.
+    /// Moves the segment's index rows from memory to the index file: those of synced bytes now, and the others at the
+    /// next sync.
     pub(crate) fn spill_rows(&self) {
         self.write_index();
         self.content.write().request_index();
@@ -363,7 +370,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Prepares for the removal of its index file. The next sync writes another, if the segment is long.
+    /// Prepares for the removal of the segment's index file. The next sync writes another, if the segment is long.
     pub(crate) fn forget_index_file(&self) -> Result<(), StorageError> {
         let mut content = self.content.write();
         self.load_index(&mut content)?;
@@ -372,7 +379,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Keeps the index file readable for those who still use this segment, although its name will go.
+    /// Keeps the index readable for current users of this segment, although its file is about to be deleted.
     pub(super) fn pin_index(&self, content: &SegmentContent) {
         if content.index.stored.bytes > 0 {
             self.index.pin();

@@ -34,21 +34,21 @@ use crate::error::{StorageError, if_readable};
 use crate::index::file::{IndexFile, IndexTimestamps};
 use crate::limits::INFLATED_BYTES;
 
-/// Bytes to read before looking again at what others appended or truncated.
+/// How many bytes to scan for timestamps before checking for concurrent appends and truncations.
 const PIECE_BYTES: u64 = 4 << 20;
 
 /// What is known of the timestamps in a segment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SegmentTimestamps {
-    /// All records before this were read.
+    /// The position up to which the timestamps of all records were read.
     read_to: Cursor,
     /// The highest timestamp before `read_to`.
     max: Option<i64>,
-    /// The highest timestamp that later headers claim.
+    /// The highest timestamp in the headers of batches whose records were not read yet.
     max_claimed: Option<i64>,
     /// The first timestamp.
     first: Option<i64>,
-    /// How often what was read became void, as by a truncation.
+    /// A version number that rises when a truncation or a reset invalidates the timestamps that were read.
     truncations: u32,
     /// Whether an older version sealed the segment, which trusted the headers.
     is_only_claimed: bool,
@@ -67,7 +67,7 @@ pub(crate) fn max_timestamp_of(frame: &Frame<'_>, total: usize) -> Result<Option
     Ok(Some(times.map_or(header.claimed_timestamp(), |times| times.newest)))
 }
 
-/// Same as [`max_timestamp_of`], but `None` if that would need decompression.
+/// Returns the highest timestamp of a batch's records, or `None` if that would need decompression.
 pub(crate) fn cheap_max_timestamp(frame: &Frame<'_>, total: usize) -> Option<i64> {
     let Frame::Batch(header, _) = frame else { return None };
     let is_plain = header.is_log_append_time() || header.compression() == Ok(Compression::None);
@@ -145,7 +145,8 @@ impl SegmentTimestamps {
         self.is_only_claimed
     }
 
-    /// Corrects the first timestamp by one that a row shows. Without the rows, the highest one stands in for it.
+    /// Lowers the segment's first timestamp to one from an index row. Until the rows are read, the highest timestamp
+    /// stands in for the first.
     pub(super) fn lower_first(&mut self, early: Option<i64>) {
         self.first = self.first.into_iter().chain(early).min();
     }
@@ -173,7 +174,7 @@ impl SegmentContent {
         self.timestamps.highest().map(Timestamp)
     }
 
-    /// Whether the highest timestamp was read from the records, or at least one that is `until` or later.
+    /// Whether the timestamps of all records were read, or one was found that is `until` or later.
     pub(crate) fn is_max_timestamp_certain(&self, until: i64) -> bool {
         self.timestamps.is_certain(self.end, until)
     }
@@ -184,7 +185,7 @@ impl SegmentContent {
         self.timestamps.first.map(Timestamp)
     }
 
-    /// The records before this position were read.
+    /// The position up to which the timestamps of all records were read.
     pub(crate) fn timestamps_read_to(&self) -> u64 {
         self.timestamps.read_to.position
     }
@@ -200,7 +201,7 @@ impl SegmentContent {
         }
     }
 
-    /// Lets all records count as unread.
+    /// Forgets which timestamps were read, so that the records are read again from `start`.
     pub(super) fn read_timestamps_again(&mut self, start: Cursor) {
         let times = &mut self.timestamps;
         times.read_to = start;

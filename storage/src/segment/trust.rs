@@ -1,5 +1,7 @@
-//! The bytes of a segment that may be sent without reading them: this process wrote or checked them, and the page cache
-//! has held them since.
+//! Tracks the *trusted* bytes of a segment: this process wrote or checked them, and the page cache has held them since.
+//!
+//! A batch with a wrong CRC must not be sent, but checking each batch on each fetch would rule out `sendfile`. So
+//! trusted bytes are sent without reading them, and all others are checked first.
 //!
 //! The kernel does not report that a page was dropped and read again from the device. So trust ends for each range in which
 //! a page is found missing, and for all that this process asks the device for. That is enough only because the kernel's own
@@ -24,9 +26,9 @@ struct Ranges(Vec<(u64, u64)>);
 #[derive(Default)]
 pub(crate) struct Trust {
     round: u64,
-    /// Trusted since the current round began.
+    /// The ranges that were written or verified in the current round of expiry.
     new: Ranges,
-    /// Trusted in the previous round.
+    /// The ranges that were written or verified in the previous round, and expire next.
     old: Ranges,
 }
 
@@ -42,7 +44,8 @@ impl Trust {
         self.new.covers(start, end) || self.old.covers(start, end)
     }
 
-    /// Ends the trust in bytes that may come from the device, or were removed.
+    /// Removes a range that may be read from the device again, or was truncated. It has to be verified before it is
+    /// sent.
     pub(crate) fn remove(&mut self, start: u64, end: u64) {
         self.new.remove(start, end);
         self.old.remove(start, end);
@@ -102,7 +105,7 @@ impl Segment {
         self.files.queue.read(file, buffer, position, &|fetched| self.distrust(fetched)).context("read", &self.path)
     }
 
-    /// Fills a buffer if that does not wait for the device. Otherwise ends the trust in those bytes.
+    /// Fills a buffer if the bytes are in the page cache. Otherwise marks them as unverified, and returns `false`.
     pub(crate) fn read_resident(&self, file: &dyn DiskFile, buffer: &mut [u8], position: u64) -> bool {
         let is_read = file.read_resident(buffer, position);
         if !is_read {
@@ -111,12 +114,12 @@ impl Segment {
         is_read
     }
 
-    /// Trusts bytes that were just written or checked.
+    /// Marks bytes that were just written or verified as safe to send without a CRC check.
     pub(crate) fn trust(&self, start: u64, end: u64) {
         self.trust.lock().add(self.files().trust_round(), start, end);
     }
 
-    /// Ends the trust in bytes that may come from the device.
+    /// Marks bytes as unverified, because they may be read from the device again.
     pub(crate) fn distrust(&self, range: Range<u64>) {
         let end = if CAN_STOP_READ_AHEAD { range.end.next_multiple_of(LARGEST_PAGE_BYTES) } else { u64::MAX };
         self.trust.lock().remove(range.start, end);

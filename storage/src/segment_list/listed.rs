@@ -15,7 +15,7 @@ use crate::limits::LISTED_SEGMENT_BYTES;
 use crate::open_files::OpenFiles;
 use crate::segment::{Outline, Overview, Segment, file_name};
 
-/// How many cached segments to look at for each new one, so that loading takes the same time however many there are.
+/// How many cached segments are checked for eviction each time one is loaded, so that loading takes constant time.
 const SEGMENTS_TO_CHECK: usize = 8;
 
 const _: () = assert!(
@@ -28,7 +28,7 @@ pub(crate) struct ListedSegment {
     pub(crate) base_offset: Offset,
     pub(crate) first_index: Index,
     home: Arc<Home>,
-    /// Nothing waits under this lock.
+    /// The loaded segment, or its summary. No thread blocks while it holds this lock.
     form: Mutex<Form>,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct StoreSegments {
     pub(crate) rows: Arc<RowBudget>,
     count: AtomicUsize,
     max_cached: usize,
-    /// A clock queue: a segment that was used since its last turn stays for another round.
+    /// The eviction order (clock algorithm): a segment that was used since its last check gets a second chance.
     cached: Mutex<VecDeque<Weak<ListedSegment>>>,
 }
 
@@ -152,7 +152,7 @@ impl StoreSegments {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// The most segments that the cache holds now. Some of them may have been deleted.
+    /// An upper bound for the number of cached segments. It may include deleted ones.
     pub(crate) fn cached_count(&self) -> usize {
         self.cached.lock().len()
     }

@@ -24,7 +24,7 @@ use crate::segment::Segment;
 pub(crate) struct SegmentList {
     home: Arc<Home>,
     listed: Vec<Arc<ListedSegment>>,
-    /// Oldest first. The last one is the active segment.
+    /// The sealed segments that still wait for a sync, oldest first, and then the active segment.
     unsettled: Vec<Arc<Segment>>,
 }
 
@@ -77,7 +77,7 @@ impl SegmentList {
         self.unsettled.shrink_to(2 * self.unsettled.len() + 2);
     }
 
-    /// Removes the active segment. The one before it takes its place, and stays sealed until it is truncated.
+    /// Removes the active segment. The previous one becomes active, but stays sealed until it is truncated.
     pub(crate) fn pop(&mut self) -> Option<Arc<Segment>> {
         self.listed.pop();
         let removed = self.unsettled.pop();
@@ -101,7 +101,7 @@ impl SegmentList {
         removed
     }
 
-    /// Puts a sealed and synced segment in the place of others.
+    /// Replaces a range of the list by one sealed and synced segment.
     pub(crate) fn replace(&mut self, places: Range<usize>, segment: Arc<Segment>) {
         let listed = ListedSegment::new(&self.home, segment);
         self.listed.insert(places.end, Arc::clone(&listed));
@@ -109,7 +109,7 @@ impl SegmentList {
         listed.allow_unloading();
     }
 
-    /// Returns the place of a loaded segment, unless it was removed or replaced.
+    /// Returns the position of a loaded segment in the list, unless it was removed or replaced.
     pub(crate) fn place_of(&self, segment: &Arc<Segment>) -> Option<usize> {
         let place = self.listed.binary_search_by_key(&segment.base_offset, |listed| listed.base_offset).ok()?;
         Arc::ptr_eq(&self.listed[place].if_loaded()?, segment).then_some(place)

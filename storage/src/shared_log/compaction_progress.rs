@@ -1,4 +1,9 @@
-//! How far a log is compacted, and the file that says so.
+//! How far a log is compacted, and the file that stores this.
+//!
+//! A leader must not send compacted segments to a follower as if they held the original entries, also after a crash. So
+//! the file has two offsets: how far the log is clean, and how far it may have been rewritten.
+//!
+//! Invariant: the second offset is durable before a segment below it is rewritten.
 
 use std::path::Path;
 
@@ -22,21 +27,21 @@ pub(crate) struct Progress {
     pub(crate) rewritten: Offset,
 }
 
-/// What the last pass of this process has left to do.
+/// The work that this process's last compaction pass has left for later.
 #[derive(Clone, Copy)]
 pub(crate) struct LastPass {
     /// The offset after the segments that the pass could use.
     pub(crate) end: Offset,
-    /// The least room that one of the segments needs which it skipped.
+    /// The smallest free disk space with which one of the skipped segments could be rewritten.
     pub(crate) needed_bytes: Option<u64>,
-    /// When the first of the tombstones that it kept may be removed; `i64::MAX` without any.
+    /// When the first of the tombstones that the pass kept may be removed; `i64::MAX` without any.
     pub(crate) next_horizon: i64,
     /// The offset of a tombstone that the pass left alone, if any. That tombstone does not count for `next_horizon`.
     pub(crate) kept_offset: Option<Offset>,
 }
 
 impl LastPass {
-    /// Whether one of the tombstones that it kept may be removed by a pass with these options.
+    /// Whether a pass with these options could remove a tombstone that the last pass kept.
     pub(crate) fn may_drop_tombstones(&self, now: Timestamp, kept_offset: Option<Offset>) -> bool {
         let is_released = self.kept_offset.is_some() && self.kept_offset != kept_offset;
         is_released || self.next_horizon <= now.0
@@ -46,13 +51,13 @@ impl LastPass {
 /// The first batch whose records compaction could not read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnreadBatch {
-    /// Its first offset.
+    /// The batch's first offset.
     pub base_offset: Offset,
-    /// The offset after it.
+    /// The offset after the batch.
     pub next_offset: Offset,
     /// The reason.
     pub error: RecordsError,
-    /// The limit for its decompressed records at that time.
+    /// The decompression limit with which the read failed.
     pub(crate) inflated_bytes: usize,
 }
 
@@ -69,7 +74,7 @@ impl Progress {
         }
     }
 
-    /// The first builds wrote only one offset, for both fields.
+    /// Decodes the progress file. The first builds wrote only one offset, for both fields.
     fn decode(content: &[u8]) -> Self {
         let offset = |from: usize| {
             let number = content.get(from..from + 8).and_then(|bytes| bytes.try_into().ok());

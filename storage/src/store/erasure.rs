@@ -9,7 +9,8 @@ use crate::error::{Context, StorageError};
 use crate::journal::erasure::ErasureStep;
 
 impl Store {
-    /// Has the next rounds of [`Store::maintain`] erase all entries that the journal has now. Those of offline logs stay.
+    /// Makes the next rounds of [`Store::maintain`] overwrite all current entries in the journal with zeros. Entries of
+    /// offline logs stay.
     pub fn erase_journal_soon(&self) {
         self.journal.lock().request_erasure();
     }

@@ -1,7 +1,11 @@
 //! One flush: makes the changes of many logs durable, and usually waits for the disk only once.
 //!
-//! A log's entries go into the journal's record, or its segments are synced while that record is written. The checkpoints of
-//! such syncs go into the next record, because no record may call bytes durable before they are (safety rule 23).
+//! Syncing segments and then journalling their checkpoints would cost the disk's latency twice. So a log's entries go
+//! into the journal record, or its segments are synced in parallel with that record, and the checkpoint is deferred to
+//! the next one. A log with a truncation that no checkpoint covers is synced first instead, because a replay of the
+//! truncation would remove the only copy of its new entries.
+//!
+//! Invariant: no journal record has a checkpoint for bytes that are not durable yet (safety rule 23).
 
 use highwater_protocol::ids::Index;
 
@@ -17,7 +21,7 @@ pub enum Route {
     Journal,
     /// The segments are synced, at the same time as the record if that is safe.
     Segments,
-    /// The segments are synced before the record is written, because it is only true then.
+    /// The segments are synced before the journal record is written, because the record needs their checkpoint.
     SegmentsFirst,
 }
 
@@ -25,9 +29,9 @@ pub enum Route {
 pub struct LogFlush {
     /// The log.
     pub log: LogHandle,
-    /// In the order in which they were made.
+    /// The log's changes, in the order in which they were made.
     pub changes: Vec<Change>,
-    /// How its entries become durable.
+    /// How the log's entries become durable.
     pub route: Route,
 }
 
@@ -98,8 +102,8 @@ impl Store {
         Ok(failed)
     }
 
-    /// Measures the delay of the disk with an empty record, if no small flush has shown it lately. Call it between flushes. An
-    /// error must end the process.
+    /// Measures the disk's latency with an empty record, if no small flush has shown it lately. Call it between
+    /// flushes. An error must end the process.
     pub fn renew_delay(&self) -> Result<(), StorageError> {
         let queue = self.journal_queue();
         if !queue.policy().is_delay_outdated(queue.scheduler.now()) {
@@ -119,7 +123,8 @@ impl Store {
         Ok(())
     }
 
-    /// Syncs the logs that must not wait, and adds their checkpoints. Those that fail lose their changes, and are returned.
+    /// Syncs the logs whose checkpoints belong into this flush's journal record, and adds those checkpoints. Returns
+    /// the logs that failed, and drops their changes.
     fn sync_first(&self, logs: &mut [LogFlush]) -> Vec<(LogId, StorageError)> {
         let (synced, ()) = self.sync_threads.sync_during(&handles(logs, Route::SegmentsFirst), || ());
         let mut failed = Vec::new();

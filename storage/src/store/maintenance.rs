@@ -1,4 +1,11 @@
 //! The background work of a store: checkpoints, the reuse of journal files, free space, and checks of old bytes.
+//!
+//! Flushes into the journal leave the segments unsynced, so the journal and the time for recovery would grow without
+//! limit. Each round syncs the logs that have many unsynced bytes, are idle, or still need an old journal file, and
+//! journals their checkpoints. It then frees journal files and preallocates a spare one. An offline log cannot be
+//! synced, so its entries are copied into the current journal file instead.
+//!
+//! Invariant: a journal file is freed only after newer durable records have replaced all that it holds (safety rule 5).
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -125,13 +132,14 @@ impl Store {
         }
     }
 
-    /// Starts a new trust round. Bytes written or checked two rounds ago are checked again before they are sent,
-    /// because another program may have made the kernel read them from the device since. Call this every few minutes.
+    /// Advances the expiry of verified bytes: those written or verified two calls ago are verified again before they
+    /// are sent, because another program may have made the kernel reread them from the device. Call this every few
+    /// minutes.
     pub fn begin_trust_round(&self) {
         self.files.begin_trust_round();
     }
 
-    /// Lets files with an earlier modification time count as written at this one, because the host's clock is behind.
+    /// Treats files with an earlier modification time as written at `time`, because the host's clock is behind.
     pub fn distrust_file_times_before(&self, time: Timestamp) {
         self.files.earliest_file_time.store(time.0, Ordering::Relaxed);
     }
@@ -221,7 +229,7 @@ impl Store {
         });
     }
 
-    /// Creates a spare journal file if that leaves the required free space. Without room for it the store reports too
+    /// Creates a spare journal file if that leaves the required free space. Without space for it, the store reports too
     /// little space, so that records are rejected until a full file can be reused: otherwise the next record could hit
     /// a full disk and end the process.
     fn prepare_spare(&self) -> Result<(), StorageError> {

@@ -11,7 +11,8 @@ use crate::log::LogHandle;
 pub struct SegmentMemory {
     /// The number of segments in all logs.
     pub segments: usize,
-    /// What grows with that number: the lists of all logs, and the sealed segments that wait for a sync.
+    /// The memory that grows with the number of segments: the lists of all logs, and the sealed segments that wait for
+    /// a sync.
     pub listed_bytes: usize,
     /// The sealed segments that were used lately, within [`Options::cached_segments`](super::Options::cached_segments).
     pub cached_bytes: usize,

@@ -2,12 +2,14 @@
 //! once. This makes nothing durable: only the sync afterwards does, and it reports the errors of both (safety rule 23).
 //!
 //! This is write-behind with a threshold. Below `DIRTY_PIECES` nothing is written, so small appends can grow into long
-//! ranges. Above it, it is written in pieces, from the dirtiest logs first. A piece takes one turn in the disk's
+//! ranges. Above it, it is written in pieces, from the dirtiest logs first. A piece takes one permit of the disk's
 //! queue, and grows in proportion to the unsynced bytes, so write-back gets more of the disk before producers have to
 //! wait for it.
 //!
 //! A background sync first writes its logs back in passes, each of which takes what arrived during the last. The number
 //! of passes is limited, because a fast producer could keep them from converging. The sync writes the rest.
+//!
+//! Invariant: durability never depends on write-back. Only an fsync marks bytes as synced.
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -26,12 +28,13 @@ use crate::segment::Segment;
 #[derive(Default)]
 struct Piece {
     ranges: Vec<(Arc<Segment>, Range<u64>)>,
-    /// Their length. A short range counts as [`OPERATION_BYTES`].
+    /// The total length of the ranges. A short range counts as [`OPERATION_BYTES`].
     cost: u64,
 }
 
 impl Store {
-    /// Writes back some of the logs with the most dirty bytes, if the policy allows fewer. Returns whether it has written anything.
+    /// Writes back part of the dirtiest logs, if there are more dirty bytes than the policy allows. Returns whether it
+    /// wrote anything.
     pub fn write_back(&self, unflushed_bytes: u64) -> bool {
         let plan = self.disk_queue().policy().plan_write_back(unflushed_bytes);
         let mut logs = Vec::new();
@@ -82,7 +85,7 @@ impl Store {
         synced
     }
 
-    /// Returns the logs that have at least so many dirty bytes, with that number.
+    /// Returns the logs that have at least `least` dirty bytes, each with its dirty bytes.
     fn dirty_logs(&self, least: u64) -> Vec<(u64, LogHandle)> {
         let logs = self.logs.read();
         let candidates: Vec<LogHandle> =
@@ -121,7 +124,7 @@ impl Store {
         self.write_piece(piece);
     }
 
-    /// The size of the next piece.
+    /// The size in bytes for the next write of write-back.
     fn write_back_bytes(&self) -> u64 {
         let now = self.options.scheduler.now();
         self.disk_queue().policy().write_back_piece_bytes(self.unsynced_bytes(), self.options.unsynced_limit_bytes, now)

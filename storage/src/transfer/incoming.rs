@@ -206,7 +206,7 @@ impl IncomingTransfer {
         Ok(is_same)
     }
 
-    /// Whether it is the last file, which begins with the roll and takes the next entries.
+    /// Whether this is the transfer's last file, which begins with the roll and receives the next appends.
     fn is_written_on(&self, file: &TransferFile) -> bool {
         file.first_index == self.manifest.snapshot.id.index
     }

@@ -1,9 +1,15 @@
 //! Segment transfer: copies the segment files of a log to another node.
 //!
+//! A replica that is new or far behind needs entries that Raft no longer has, or that compaction has rewritten. It gets
+//! the leader's files instead.
+//!
 //! An [`OutgoingTransfer`] sends a log as of a roll that has a snapshot: that snapshot, the segments before the roll,
 //! and the roll itself, which begins the next segment. An [`IncomingTransfer`] keeps the files separate, and they count
 //! for nothing until [`crate::store::Store::install_received`] replaces the log of that name. The new log ends with the
 //! roll, so replication continues with the next entry.
+//!
+//! Invariant: one journal record switches from the old log to the received one, so recovery finds one of them whole
+//! (safety rule 11).
 
 mod incoming;
 mod outgoing;
@@ -31,11 +37,11 @@ pub struct Manifest {
 /// A segment file to transfer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct TransferFile {
-    /// The offset in its name.
+    /// The base offset in the file's name.
     pub base_offset: Offset,
-    /// The index of its first entry.
+    /// The Raft index of the file's first entry.
     pub first_index: Index,
-    /// Its length.
+    /// The file's length in bytes.
     pub bytes: u64,
     /// CRC-32 of the first 21 bytes of all its frames. These include each frame's own CRC.
     pub checksum: u32,

@@ -24,7 +24,7 @@ pub struct OutgoingTransfer {
     manifest: Manifest,
     dir: PathBuf,
     links: Links,
-    /// The file of the last read, with its number and the place where that read ended.
+    /// The file of the last read, with its number and the position at which that read ended.
     reached: Mutex<Option<(usize, LinkedSegment, Cursor)>>,
 }
 
@@ -40,7 +40,7 @@ struct Links {
 /// A pinned file that is being read.
 struct LinkedSegment {
     segment: Segment,
-    /// Stays loaded, because it shares its trust with `segment`.
+    /// The log's own segment for this file. It stays loaded because it shares the set of verified bytes with `segment`.
     original: Option<Arc<Segment>>,
 }
 
@@ -121,7 +121,7 @@ impl Links {
 }
 
 impl LinkedSegment {
-    /// Returns the checksum of its first bytes. The original remembers that of a whole sealed segment.
+    /// Returns the checksum of the file's first `bytes`. The original segment caches that of a whole sealed file.
     fn checksum(&self, bytes: u64) -> Result<u32, StorageError> {
         let whole = self.original.as_ref().filter(|original| {
             let overview = original.overview();

@@ -24,7 +24,7 @@ fn has_secret(disk: &SimDisk) -> bool {
     journal_bytes(disk).windows(SECRET.len()).any(|bytes| bytes == SECRET)
 }
 
-/// Erases the journal, with so many writes meanwhile. No power loss on the way may cost an entry.
+/// Erases the journal, with `writes` writes meanwhile. No power loss on the way may cost an entry.
 fn check_erasure(disk: &SimDisk, store: &Store, log: &mut Log, writes: u64) {
     assert!(has_secret(disk));
     store.erase_journal_soon();

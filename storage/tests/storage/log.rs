@@ -57,9 +57,9 @@ fn step() -> impl Strategy<Value = Step> {
 #[derive(Clone, Debug)]
 struct Known {
     entry: LogEntry,
-    /// The offset of the next record before it.
+    /// The offset of the next record at the entry's position.
     offset: i64,
-    /// The timestamps of its records; empty for an internal entry.
+    /// The timestamps of the entry's records; empty for an internal entry.
     timestamps: Vec<i64>,
     opens: bool,
 }
@@ -700,7 +700,7 @@ fn slice_can_be_read_after_its_file_was_deleted() {
     check("removed");
 }
 
-/// The file stayed for ever unless a snapshot of the same entry followed.
+/// An unfinished snapshot file stayed for ever unless a snapshot of the same entry followed.
 #[test]
 fn a_snapshot_deletes_old_ones_and_those_that_a_crash_left_unfinished() {
     let (disk, _store, mut log) = fresh("one");

@@ -10,7 +10,7 @@ const TOKEN_FILE: &str = "AZURE_FEDERATED_TOKEN_FILE";
 
 pub(super) struct Account {
     name: String,
-    /// The URL of its blobs.
+    /// The URL of the account's blob service.
     pub(super) endpoint: String,
     secret: Secret,
 }
@@ -22,7 +22,8 @@ enum Secret {
 }
 
 impl Account {
-    /// A connection string comes first, then a key, a SAS token, and a workload identity.
+    /// Reads the account from environment variables. A connection string takes precedence, then a key, a SAS token, and
+    /// a workload identity.
     pub(super) fn of_variables(variable: Variables<'_>) -> Result<Self, String> {
         if let Some(text) = variable(CONNECTION_STRING) {
             return Self::of_connection_string(&text);
@@ -110,7 +111,7 @@ fn secret(variable: Variables<'_>) -> Result<Secret, String> {
     })
 }
 
-/// The error does not quote the value, which may be a key in the wrong variable.
+/// Validates a storage account name. The error does not quote the value, which may be a key in the wrong variable.
 fn checked_name(name: &str) -> Result<String, String> {
     if !(3..=24).contains(&name.len()) || !name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Err(

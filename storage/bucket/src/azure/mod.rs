@@ -19,11 +19,11 @@ use crate::variables::{Variables, unless_blank};
 #[derive(Clone, Debug)]
 pub struct AzureSettings {
     pub container: String,
-    /// Is empty, or ends with `/`.
+    /// The prefix of all keys: empty, or ending with `/`.
     pub prefix: String,
     /// The URL of the account, which gets to see the credentials.
     pub endpoint: Option<String>,
-    /// For the container, and for the tokens of a workload identity.
+    /// The proxy for requests to the container, and for the tokens of a workload identity.
     pub proxy: Proxy,
 }
 

@@ -29,8 +29,8 @@ use crate::limits::BUCKET_OBJECT_BYTES;
 /// The mode of a new folder, before the umask applies: only the owner and the group have access.
 const FOLDER_MODE: u32 = 0o770;
 
-/// Returns fewer bytes than the range has if the file ends before it does. `too_large` gets the length of a read that
-/// exceeds [`BUCKET_OBJECT_BYTES`].
+/// Reads a file or a range of it. Returns fewer bytes if the file ends within the range. `too_large` gets the length of
+/// a read that exceeds [`BUCKET_OBJECT_BYTES`].
 fn read_range(path: &Path, range: Option<Range<u64>>, too_large: fn(u64) -> io::Error) -> io::Result<Bytes> {
     let mut file = File::open(path)?;
     let Range { start, end } = range.unwrap_or(0..u64::MAX);

@@ -22,7 +22,7 @@ const UPLOADS: &str = ".uploads";
 /// Call [`Self::check_mount`] before each request, and again before you trust an error or a listing.
 pub struct ObjectFolder {
     root: PathBuf,
-    /// Whether `.uploads` was there once. If it is gone after that, so is the mount.
+    /// Whether the folder `.uploads` was ever seen. If it vanishes after that, the volume was unmounted.
     was_seen: AtomicBool,
     swept_at: Mutex<Option<Instant>>,
 }
@@ -36,7 +36,7 @@ pub struct StagedFile {
 }
 
 impl ObjectFolder {
-    /// Touches no file.
+    /// Creates the handle without accessing the disk.
     pub fn new(root: PathBuf) -> Self {
         Self { root, was_seen: AtomicBool::new(false), swept_at: Mutex::default() }
     }
@@ -62,13 +62,13 @@ impl ObjectFolder {
         Ok(())
     }
 
-    /// Returns `None` for a key that leads out of the folder. A key may come from an object in the bucket.
+    /// Returns the file of a key, or `None` if it would lie outside the folder. Keys may come from untrusted objects.
     pub fn path_of(&self, key: &str) -> Option<PathBuf> {
         let stays_inside = Path::new(key).components().all(|part| matches!(part, Component::Normal(_)));
         stays_inside.then(|| self.root.join(key))
     }
 
-    /// Returns fewer bytes than the range has if the object ends before it does.
+    /// Reads an object or a range of it. Returns fewer bytes if the object ends within the range.
     pub fn get(&self, path: &Path, range: Option<Range<u64>>) -> io::Result<Bytes> {
         read_range(path, range, |length| {
             io::Error::other(format!("it has {length} bytes, and one read may have {BUCKET_OBJECT_BYTES}"))
@@ -124,7 +124,7 @@ impl ObjectFolder {
         Ok(keys.filter_map(|key| key.rsplit('/').next().map(str::to_owned)).collect())
     }
 
-    /// A missing object counts as deleted.
+    /// Deletes objects. A missing one counts as deleted.
     pub fn delete(&self, paths: &[PathBuf]) -> io::Result<()> {
         let mut folders = BTreeSet::new();
         for path in paths {
@@ -145,7 +145,7 @@ impl ObjectFolder {
         path.strip_prefix(&self.root).ok()?.to_str().map(str::to_owned)
     }
 
-    /// Deletes what crashed nodes have left. An upload that loses its file fails, and begins again.
+    /// Deletes old staging files that crashed nodes have left. An upload that loses its file fails, and is retried.
     fn sweep(&self, uploads: &Path) {
         {
             let mut swept_at = self.swept_at.lock();
@@ -178,7 +178,7 @@ impl StagedFile {
         unless_missing(fs::remove_file(&self.path)).map(drop)
     }
 
-    /// Makes the file an object, if it was written. Otherwise deletes it.
+    /// Publishes the staged file as an object if `written` is `Ok`. Otherwise deletes the file.
     fn finish(&self, written: io::Result<()>) -> io::Result<()> {
         let finished = written.and_then(|()| self.file.sync_all()).and_then(|()| self.publish());
         if finished.is_err() {
@@ -239,7 +239,7 @@ fn sync_folder(path: &Path) -> io::Result<()> {
     })
 }
 
-/// Only a read may say that an object is missing.
+/// Changes the kind of a `NotFound` error, because only a read may report that an object is missing.
 fn never_missing(error: io::Error) -> io::Error {
     if error.kind() == ErrorKind::NotFound { io::Error::other("its file was deleted meanwhile") } else { error }
 }

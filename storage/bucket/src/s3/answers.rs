@@ -12,7 +12,7 @@ use crate::url::NAME_IN_ENDPOINT;
 
 /// Reads the answers of S3, and of AWS's services for credentials.
 pub(super) struct S3Dialect {
-    /// The one that requests name.
+    /// The region for which requests are signed.
     pub(super) region: String,
     pub(super) words: &'static Words,
 }
@@ -72,7 +72,8 @@ impl Failure {
         Some(Self { kind, text, status: Some(status), code })
     }
 
-    /// Returns the failure in an answer of a service that hands out credentials. Its words might repeat a token.
+    /// Returns the failure in a response of a credentials service, without the server's message, which might repeat a
+    /// token.
     fn of_credentials(server: &str, answer: &Response<Bytes>, words: &Words) -> Option<Self> {
         let status = answer.status();
         if status.is_success() {
@@ -147,7 +148,7 @@ fn is_listing(request: &Request<Bytes>) -> bool {
     request.uri().query().is_some_and(|query| query.contains("list-type"))
 }
 
-/// Whether a page says that more follows, but not how to ask for it.
+/// Whether a page of a listing is marked as truncated, but has no continuation token.
 fn is_cut_short(page: &[u8]) -> bool {
     let page = String::from_utf8_lossy(page);
     element(&page, "IsTruncated") == "true" && element(&page, "NextContinuationToken").is_empty()

@@ -18,7 +18,7 @@ pub enum Credentials {
     Keys(Keys),
 }
 
-/// What signs a request.
+/// The AWS keys that sign a request.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Keys {
     pub id: String,
@@ -41,7 +41,7 @@ struct Source {
     optional: Options,
 }
 
-/// In AWS's order.
+/// The sources of credentials, in AWS's order of precedence.
 const SOURCES: [Source; 4] = [
     Source {
         needed: &[("AWS_ACCESS_KEY_ID", Key::AccessKeyId), ("AWS_SECRET_ACCESS_KEY", Key::SecretAccessKey)],

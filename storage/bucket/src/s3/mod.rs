@@ -26,21 +26,21 @@ use crate::transport::Transport;
 use crate::url::{NAME_IN_ENDPOINT, parse_endpoint, parse_region_setting};
 use crate::variables::{Variables, unless_blank};
 
-/// Where the objects are, and who asks for them.
+/// The location of an S3 bucket, and the credentials for it.
 #[derive(Clone, Debug)]
 pub struct S3Settings {
     pub bucket: String,
-    /// Is empty, or ends with `/`. All keys are relative to it.
+    /// The prefix of all keys: empty, or ending with `/`.
     pub prefix: String,
-    /// Without it, AWS's variables name the region.
+    /// The bucket's region. `None` takes it from AWS's environment variables.
     pub region: Option<String>,
     /// The URL of the server, which gets to see the credentials. Without it, AWS's variables name it, or it is AWS.
     pub endpoint: Option<String>,
     pub credentials: Credentials,
     pub user: User,
-    /// For the bucket, and for STS. The credentials of a host or a container are always fetched directly.
+    /// The proxy for the bucket and for STS. The credentials of a host or a container are always fetched directly.
     pub proxy: Proxy,
-    /// Without it, the bucket's default counts.
+    /// Server-side encryption of new objects. `None` uses the bucket's default.
     pub encryption: Option<Encryption>,
 }
 
@@ -126,14 +126,14 @@ impl S3 {
     }
 }
 
-/// The setting comes before AWS's variables.
+/// Returns the region from the setting, or else from AWS's environment variables.
 fn choose_region(setting: Option<String>, variable: Variables<'_>, words: &Words) -> Result<String, String> {
     let region =
         setting.and_then(unless_blank).or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
     parse_region_setting(words.region, region.as_deref().unwrap_or("us-east-1"))
 }
 
-/// The setting comes before AWS's variables. Returns `None` if the server is AWS.
+/// Returns the endpoint from the setting, or else from AWS's environment variables. `None` if the server is AWS.
 fn choose_endpoint(setting: Option<String>, variable: Variables<'_>, words: &Words) -> Result<Option<String>, String> {
     if let Some(url) = setting.and_then(unless_blank) {
         return parse_endpoint(words.endpoint, &url).map(Some);

@@ -33,7 +33,7 @@ pub(super) fn token(keys: &Keys, region: &str, now: Timestamp) -> String {
     URL_SAFE_NO_PAD.encode(format!("https://{host}/?{query}&X-Amz-Signature={}&User-Agent={program}", hex(&key)))
 }
 
-/// The signature needs the parameters in the order of their names.
+/// Builds the query string to sign. The signature needs the parameters sorted by name.
 fn signed_query(keys: &Keys, time: &str, scope: &str) -> String {
     let credential = format!("{}/{scope}", keys.id);
     let parameters = [

@@ -12,13 +12,14 @@ use crate::variables::Variables;
 
 /// Signs with SigV4.
 pub struct Signer {
-    /// Only finds and renews the credentials.
+    /// An S3 client that is used only to find and renew the credentials.
     source: S3,
     service: String,
 }
 
 impl Signer {
-    /// `service` is a name such as `glue`. Without a region, AWS's variables name it. `proxy` is the way to STS.
+    /// Creates a signer. `service` is a name such as `glue`. Without a region, AWS's variables name it. `proxy` is the
+    /// way to STS.
     pub fn new(
         service: &str,
         region: Option<String>,

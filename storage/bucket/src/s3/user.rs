@@ -9,13 +9,13 @@ pub enum User {
     Command,
 }
 
-/// What errors call a user and its settings.
+/// The names that error messages use for the program and its settings.
 pub(super) struct Words {
     pub(super) user: &'static str,
     pub(super) bucket: &'static str,
     pub(super) region: &'static str,
     pub(super) endpoint: &'static str,
-    /// How to give it variables, how to make it read them again, and how to choose the role of the host.
+    /// How to pass environment variables to the program, in the words of an error message.
     pub(super) start: &'static str,
     pub(super) restart: &'static str,
     pub(super) instance: &'static str,

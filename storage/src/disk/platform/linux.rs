@@ -36,7 +36,7 @@ pub(crate) fn stop_read_ahead(file: &File) {
     let _ = fadvise(file, 0, None, Advice::Random);
 }
 
-/// Only the owner of a file may do this.
+/// Stops reads from updating the file's access time. Only the file's owner may do this.
 pub(crate) fn stop_access_times(file: &File) {
     let _ = fcntl_getfl(file).and_then(|flags| fcntl_setfl(file, flags | OFlags::NOATIME));
 }
@@ -103,7 +103,8 @@ fn kernel_version() -> Option<(u32, u32)> {
     Some((numbers.next()?, numbers.next()?))
 }
 
-/// Succeeds without doing anything if a sandbox forbids the call: the sync then does all the work.
+/// Starts or awaits the write-back of a range. Does nothing if a sandbox forbids the call: the next fsync then does all
+/// the work.
 pub(crate) fn write_back(file: &File, step: WriteBack, range: Range<u64>) -> io::Result<()> {
     let flags = match step {
         WriteBack::Start => libc::SYNC_FILE_RANGE_WRITE,

@@ -1,4 +1,5 @@
-//! The calls of other systems. They give the page cache no advice, and their callers have a slower way for each missing call.
+//! File operations on systems other than Linux. They give the page cache no advice, and callers have a slower fallback
+//! for each missing call.
 
 use std::fs::File;
 use std::io;
@@ -22,7 +23,7 @@ pub(crate) fn prefetch(_: &File, _position: u64, _length: u64) {}
 
 pub(crate) fn drop_from_cache(_: &File, _position: u64, _length: u64) {}
 
-/// The caller then asks for the pages with `mincore`.
+/// Unsupported on this system. The caller falls back to `mincore`.
 pub(crate) fn read_nowait(_: &File, _buffer: &mut [u8], _position: u64) -> Option<usize> {
     None
 }
@@ -31,7 +32,7 @@ pub(crate) fn is_surely_cached(_: &File, _position: u64, _length: u64) -> bool {
     false
 }
 
-/// Indexes are then read from their open files.
+/// Unsupported on this system. Indexes are read from their open files instead.
 pub(crate) fn copy_from_map(_: libc::pid_t, _: &MmapRaw, _buffer: &mut [u8], _position: usize) -> io::Result<usize> {
     Err(io::ErrorKind::Unsupported.into())
 }
@@ -41,12 +42,12 @@ pub(crate) fn sync_data(file: &File) -> io::Result<()> {
     file.sync_data()
 }
 
-/// The caller then syncs each file.
+/// Unsupported on this system. The caller fsyncs each file instead.
 pub(crate) fn sync_file_system(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// The sync does all the work.
+/// Does nothing on this system. The next fsync does all the work.
 pub(crate) fn write_back(_: &File, _: WriteBack, _: Range<u64>) -> io::Result<()> {
     Ok(())
 }

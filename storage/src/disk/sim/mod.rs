@@ -1,4 +1,7 @@
-//! A simulated disk in memory. It knows which changes are durable and can fail from any operation on.
+//! A simulated disk in memory, for crash tests.
+//!
+//! A missing fsync shows only if the power fails at the wrong moment. This disk tracks which changes are durable, can
+//! fail from any operation on, and produces the states that a crash could leave.
 //!
 //! A power cut keeps or loses every unsynced write, length change and name change independently, so a later one may
 //! survive an earlier one. Writes can be torn at 512 bytes (see [`power`]). A rename is kept or lost as a whole. A kill
@@ -49,13 +52,13 @@ struct DiskState {
     fail_reads_of: Option<String>,
     before_segment_read: Option<Interlude>,
     capacity: Option<u64>,
-    /// No file counts as being in memory.
+    /// Whether the simulated page cache keeps nothing, so that every read goes to the device.
     is_cold: bool,
-    /// No file can be opened or read.
+    /// Whether opening and reading files fails for lack of descriptors or memory.
     lacks_resources: bool,
 }
 
-/// What another thread does while this one waits for the disk.
+/// An action that a test runs in the middle of a disk call, as another thread could.
 pub type Interlude = Box<dyn FnOnce() + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,7 +75,7 @@ struct Content {
     pending: Vec<Pending>,
     /// How many write-backs of this file have failed.
     failures: u64,
-    /// Whether the page cache holds none of it.
+    /// Whether the file was evicted from the simulated page cache.
     is_evicted: bool,
 }
 
@@ -86,7 +89,7 @@ enum Pending {
 pub struct PowerCuts {
     /// The disks.
     pub images: Vec<SimDisk>,
-    /// Whether these are all possible disks.
+    /// Whether `images` has every state that the power cut could leave.
     pub is_complete: bool,
 }
 
@@ -349,7 +352,7 @@ impl DiskState {
         named.iter().filter_map(|id| self.files.get(id)).map(|content| content.visible.len() as u64).sum()
     }
 
-    /// Whether it is a directory that is not empty.
+    /// Whether the path is a directory that is not empty.
     fn has_entries(&self, path: &Path) -> bool {
         all_within(&self.names, text(path)).any(|name| is_entry_of(name, text(path)))
     }
@@ -556,7 +559,7 @@ impl DiskFile for SimFile {
         })
     }
 
-    /// Only whole files are in the simulated cache.
+    /// Brings the file into the simulated page cache, which holds only whole files.
     fn prefetch(&self, range: Range<u64>) {
         self.with(|content| content.is_evicted &= range.start > 0);
     }

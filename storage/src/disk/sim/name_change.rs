@@ -9,8 +9,8 @@ use super::name::{Name, all_within, is_entry_of, is_within, moved_along};
 pub(super) enum NameChange {
     Create(Name, Inode),
     Remove(Name),
-    /// The file is stored too. If the rename survives and the change that created its old name does not, the new name
-    /// still leads to that file.
+    /// A rename, with the file that it moves. If the rename survives a crash and the creation of the old name does not,
+    /// the new name still leads to that file.
     Rename(Name, Name, Inode),
 }
 
@@ -43,8 +43,8 @@ impl NameChange {
         }
     }
 
-    /// Adapts an earlier change that is not durable, once this one is: if its directory was renamed or removed, the
-    /// change goes with it.
+    /// Adapts an earlier unsynced change after this one became durable: if its directory was renamed or removed, the
+    /// earlier change is moved or dropped too.
     pub(super) fn follow(&self, earlier: Self) -> Option<Self> {
         match self {
             Self::Create(..) => Some(earlier),

@@ -30,7 +30,7 @@ pub enum OperationKind {
 /// An operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
-    /// Its kind.
+    /// The kind of the operation.
     pub kind: OperationKind,
     /// The file or directory; for a rename, the new name.
     pub path: PathBuf,

@@ -28,7 +28,7 @@ enum UnsyncedChange {
 }
 
 impl UnsyncedChange {
-    /// How many steps can be kept. 0 means that everything is lost.
+    /// How many steps of this change can survive a power cut. Keeping 0 steps loses all of it.
     fn max_answer(&self) -> usize {
         match self {
             Self::Sector { writes, .. } => writes.len(),
@@ -36,7 +36,7 @@ impl UnsyncedChange {
         }
     }
 
-    /// The file, or 0 for names, and the number of the first change.
+    /// Returns the number of the changed file (0 for a name change), and the number of the first change.
     fn origin(&self) -> (u64, usize) {
         match self {
             Self::Name(change) => (0, *change),

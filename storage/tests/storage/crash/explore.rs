@@ -27,7 +27,7 @@ const STEPS_AFTER: u64 = 12;
 pub(crate) struct Effort {
     /// Power cuts per moment: all possible results if there are no more, else this many random ones.
     pub(crate) cuts: u64,
-    /// The same for a crash during recovery.
+    /// Power cuts per moment for a crash during recovery.
     pub(crate) cuts_in_recovery: u64,
     /// One image in this many has its recovery stopped at every operation.
     pub(crate) recoveries: u64,

@@ -10,11 +10,11 @@ use super::safety::SCHEDULES;
 
 /// Workloads to run for a mistake that no schedule catches.
 const SEEDS: std::ops::Range<u64> = 0..16;
-/// Those for one that a schedule catches already, to measure how good the harness is.
+/// Workloads to run for a mistake that a schedule catches already, to measure how good the harness is.
 const SEEDS_MORE: std::ops::Range<u64> = 0..4;
 /// Images per workload.
 const IMAGES: u64 = 600;
-/// Few results each from many moments find more mistakes than many results from few moments.
+/// The effort per workload. Few results each from many moments find more mistakes than many results from few moments.
 const EFFORT: Effort = Effort { cuts: 8, cuts_in_recovery: 3, recoveries: 20, continuations: 4 };
 
 /// Which tests caught a mistake.

@@ -23,9 +23,9 @@ struct Raw {
     bytes: Bytes,
     index: Index,
     term: LeaderEpoch,
-    /// The offset of the next record before it.
+    /// The offset of the next record at the frame's position.
     offset: Offset,
-    /// The timestamps of its records.
+    /// The timestamps of the frame's records.
     timestamps: Vec<i64>,
 }
 

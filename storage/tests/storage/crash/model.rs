@@ -41,9 +41,9 @@ pub(crate) enum Presence {
 /// The expected state of a log.
 #[derive(Clone, Default)]
 pub(crate) struct Model {
-    /// Its entries once the current step is complete, from index 1 on and including trimmed ones.
+    /// The log's entries once the current step is complete, from index 1 on and including trimmed ones.
     pub(crate) content: Vec<LogEntry>,
-    /// Entries that it may have instead, while a truncation is not durable.
+    /// Entries that the log may have instead, while a truncation is not durable.
     before_truncations: Vec<Vec<LogEntry>>,
     /// The last durable index.
     pub(crate) flushed: u64,
@@ -51,12 +51,12 @@ pub(crate) struct Model {
     pub(crate) written: u64,
     /// Whether there was a truncation since the last checkpoint. Replay then removes what follows it.
     pub(crate) is_truncated: bool,
-    /// It begins at this index or an earlier one.
+    /// The log begins at this index or an earlier one.
     pub(crate) first: u64,
     pub(crate) hard_states: Vec<HardState>,
     pub(crate) snapshots: Vec<Index>,
     pub(crate) presence: Presence,
-    /// What is expected instead if another log has replaced it.
+    /// The expected state if a received log has replaced this one.
     pub(crate) replacement: Option<Box<Self>>,
 }
 

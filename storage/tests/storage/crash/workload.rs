@@ -60,9 +60,9 @@ struct Owner {
     pending_truncation: Option<Truncation>,
     term: i32,
     hard_state: HardState,
-    /// Whether it has `flush.mode=os`, in which entries are not journalled.
+    /// Whether the log has `flush.mode=os`, in which entries are not journalled.
     is_os: bool,
-    /// Whether it has entries that are in no journal record.
+    /// Whether the log has entries that are in no journal record.
     is_unjournalled: bool,
     /// Whether a write or sync has failed.
     is_offline: bool,
@@ -99,7 +99,7 @@ impl Owner {
         self.queued.extend(changes);
     }
 
-    /// Syncs its segments instead of journalling its entries.
+    /// Syncs the log's segments instead of journalling its entries.
     fn sync(&mut self) -> Result<Checkpoint, StorageError> {
         let checkpoint = self.log.handle().sync()?;
         self.is_unjournalled = false;
@@ -566,7 +566,7 @@ impl Driver {
         outgoing.unpin()
     }
 
-    /// Syncs a log as maintenance does…
+    /// Syncs a log as maintenance does, but leaves its checkpoint to be journalled later.
     fn take_checkpoint(&mut self, name: &str) -> Result<(), StorageError> {
         let done = self.owner(name).log.handle().sync();
         let Some(checkpoint) = self.settle(name, done)? else { return Ok(()) };
@@ -575,7 +575,7 @@ impl Driver {
         Ok(())
     }
 
-    /// …and journals the checkpoints some time later.
+    /// Journals the checkpoints of earlier syncs.
     fn journal_checkpoints(&mut self) -> Result<(), StorageError> {
         let changes = |(log, checkpoint)| LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] };
         let record: Vec<LogChanges> = self.late.drain(..).map(changes).collect();
@@ -594,7 +594,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Takes enough rounds to write the first zeros.
+    /// Erases the journal, with enough rounds of maintenance to write the first zeros.
     fn erase_journal(&mut self) -> Result<(), StorageError> {
         self.store.erase_journal_soon();
         (0..4).try_for_each(|_| self.maintain())

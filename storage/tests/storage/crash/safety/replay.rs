@@ -21,7 +21,8 @@ pub(super) fn rule_1_entries_after_replayed_bytes_are_truncated() {
     }
 }
 
-/// Same, but the new leader's entries continue in further segments. These have to be deleted too, newest first.
+/// A killed follower's unflushed entries of a new leader continue in further segments. Replay has to delete these too,
+/// newest first.
 #[test]
 pub(super) fn rule_1_segments_after_replayed_bytes_are_deleted() {
     let (disk, store, mut log) = fresh("one");
@@ -39,7 +40,7 @@ pub(super) fn rule_1_segments_after_replayed_bytes_are_deleted() {
     }
 }
 
-/// Same with a power cut: the file holds 50..60 of term 4 and an unflushed tail up to 80. Entries 50..52 of term 6 are
+/// After a power cut, the file holds 50..60 of term 4 and an unflushed tail up to 80. Entries 50..52 of term 6 are
 /// flushed, but the truncation never reaches the disk. Old entries of a lower term follow the new ones.
 #[test]
 pub(super) fn rule_1_old_entries_after_newer_ones_are_truncated() {

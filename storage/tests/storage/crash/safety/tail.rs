@@ -97,8 +97,8 @@ pub(super) fn rule_7_log_does_not_lack_its_first_entries() {
     assert!(found.len() > 3, "the power cuts should have different results: {found:?}");
 }
 
-/// Same after a failed fsync: the page cache shows bytes that the disk never stored, and counts them as clean. A sync
-/// alone would succeed without writing them, so recovery writes them again.
+/// After a failed fsync, the page cache shows bytes that the disk never stored, and counts them as clean. A sync alone
+/// would succeed without writing them, so recovery writes them again.
 #[test]
 pub(super) fn rule_7_bytes_lost_by_a_failed_fsync_are_written_again() {
     let (disk, _store, mut log) = fresh("one");
