@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::time::Instant;
 
-/// The allocator reuses smaller buffers well.
+/// Minimum size of a pooled buffer. The allocator reuses smaller ones well.
 const MIN_BYTES: usize = 32 << 10;
 /// Largest number of buffers that are remembered.
 const MAX_BUFFERS: usize = 1024;
@@ -28,7 +28,7 @@ struct Lent {
 }
 
 impl Buffers {
-    /// Returns an empty buffer with room for at least this many bytes.
+    /// Returns an empty buffer with a capacity of at least `bytes`.
     pub(crate) fn take(&mut self, bytes: usize) -> BytesMut {
         if bytes < MIN_BYTES {
             return BytesMut::with_capacity(bytes);

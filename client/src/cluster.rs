@@ -31,7 +31,8 @@ use crate::property::keys;
 
 /// How long the client waits for a broker before it also turns to the others.
 pub(crate) const SILENT_BROKER: Duration = Duration::from_secs(1);
-/// How long it then asks a silent broker after the others. Not longer: the others may have lost the cluster.
+/// How long an unresponsive broker is asked only after the others. Not longer: the others may have lost contact with
+/// the cluster.
 const ASK_LAST: Duration = Duration::from_secs(10);
 /// How many brokers must deny that a partition exists. More than one, because a broker may be behind the others.
 const BROKERS_TO_ASK: usize = 3;
@@ -179,7 +180,7 @@ struct ClientState {
     unreachable: Mutex<BTreeSet<String>>,
     /// Default of [`crate::ProducerBuilder::create_topics`].
     creates_topics: bool,
-    /// Counts requests that any broker can handle. They go to the brokers in turn, because a broker that is cut off
+    /// Counts requests that any broker can handle. They go to the brokers round-robin, because a broker that is cut off
     /// from the others may respond with old metadata.
     next_broker: AtomicUsize,
 }

@@ -284,7 +284,8 @@ impl Connection {
         highest.map_err(|why| Error::new(Kind::Protocol, format!("{}: {}: {why}", self.address, key.name())))
     }
 
-    /// Whether the broker knows `AcknowledgeType::GiveBack`, which came in the same release as this key.
+    /// Whether the broker supports `AcknowledgeType::GiveBack`, which came in the same release as
+    /// DescribeFailedRecords.
     pub(crate) fn takes_records_back(&self) -> bool {
         self.version(ApiKey::DescribeFailedRecords).is_ok()
     }

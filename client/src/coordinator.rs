@@ -32,7 +32,7 @@ pub(crate) struct Coordinator {
     client: Client,
     key_type: KeyType,
     key: String,
-    /// With the id of its broker.
+    /// The connection to the coordinator, with the id of its broker.
     connection: Mutex<Option<(i32, Arc<Connection>)>>,
 }
 

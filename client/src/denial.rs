@@ -43,7 +43,7 @@ impl Denial {
         self.explain_as(operation, &thing, &resource)
     }
 
-    /// `thing` names the resource in a sentence, and `resource` on the command line.
+    /// Explains a denial. `thing` names the resource in a sentence, and `resource` on the command line.
     fn explain_as(&self, operation: Operation, thing: &str, resource: &str) -> String {
         let (verb, word) = match (operation, self.resource_type) {
             (Operation::Read, ResourceType::Topic) => ("read", "consume"),

@@ -17,9 +17,9 @@ pub use crate::group::offsets::offset_fetch_group;
 /// Which broker gets a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Target {
-    /// The first that is reachable.
+    /// The first broker that is reachable.
     Any,
-    /// The one with this id.
+    /// The broker with this id.
     Broker(i32),
 }
 

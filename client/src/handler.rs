@@ -15,8 +15,9 @@ use crate::error::{Error, Kind, Result};
 use crate::record::ConsumerRecord;
 
 const MAX_CONCURRENCY: usize = 10_000;
-/// The pause after a failed attempt doubles from the first to the longest.
+/// The backoff after a record's first failed attempt. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
+/// The longest backoff between two attempts of a record.
 const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
@@ -110,7 +111,7 @@ impl Handler {
         Attempt::Failed(error)
     }
 
-    /// A panic costs only its own attempt.
+    /// Calls the application's function within its time limit. A panic fails only this attempt.
     async fn call_and_catch(&self, record: ConsumerRecord) -> std::result::Result<(), WorkError> {
         let mut call = pin!(async { (self.call)(record).await });
         let caught = poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {

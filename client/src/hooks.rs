@@ -52,9 +52,9 @@ pub trait Hooks: Send + Sync + 'static {
 pub struct ConnectAttempt<'a> {
     /// The broker's `host:port`.
     pub address: &'a str,
-    /// How long it took.
+    /// How long the attempt took.
     pub duration: Duration,
-    /// Why it failed, if it did.
+    /// Why the attempt failed, if it did.
     pub error: Option<&'a Error>,
 }
 

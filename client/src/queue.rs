@@ -67,7 +67,7 @@ struct QueueState {
     idle: Mutex<HashMap<i32, Vec<Connection>>>,
     /// Topics that were looked up lately, and when.
     topics: Mutex<Vec<(Instant, Arc<Topic>)>>,
-    /// Decides which leader comes first.
+    /// A counter that rotates which leader is asked first.
     turn: AtomicUsize,
     lines: Lines,
 }

@@ -19,9 +19,9 @@ pub enum StartFrom {
 /// Which records of transactions a consumer returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Isolation {
-    /// All of them, including those of open and aborted transactions.
+    /// All records, including those of open and aborted transactions.
     ReadUncommitted = 0,
-    /// Only those of committed transactions. A partition ends at the first record of its oldest open transaction.
+    /// Only records of committed transactions. A partition ends at the first record of its oldest open transaction.
     #[default]
     ReadCommitted = 1,
 }

@@ -162,7 +162,7 @@ pub struct ConsumerRecord {
     pub topic: std::sync::Arc<str>,
     /// The partition.
     pub partition: i32,
-    /// The epoch of the leader that wrote it.
+    /// The epoch of the leader that wrote the record.
     pub leader_epoch: i32,
     /// The offset.
     pub offset: i64,
@@ -170,7 +170,7 @@ pub struct ConsumerRecord {
     pub timestamp: i64,
     /// Whether the broker set the timestamp when it appended the record.
     pub is_log_append_time: bool,
-    /// The compression of its batch.
+    /// The compression of the record's batch.
     pub compression: Compression,
     /// The key, if it is not null.
     pub key: Option<Bytes>,

@@ -68,7 +68,8 @@ fn is_named(header: &Header, name: &str) -> bool {
     header.key.eq_ignore_ascii_case(name.as_bytes())
 }
 
-/// The standard has a reader ignore what is malformed.
+/// Parses the headers `traceparent` and `tracestate`. Returns `None` if the first is malformed, as W3C Trace Context
+/// requires.
 fn parse(parent: &str, state: &str) -> Option<SpanContext> {
     let mut parts = parent.trim().split('-');
     let version = hex_digits(parts.next()?, 2)?;

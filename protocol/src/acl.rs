@@ -13,7 +13,7 @@ macro_rules! numbered {
         }
 
         impl $name {
-            /// All of them, in the order of their numbers.
+            /// All variants, in the order of their numbers.
             pub const ALL: &[Self] = &[$(Self::$variant,)*];
 
             /// Returns the number in Kafka's protocol.
@@ -30,12 +30,12 @@ macro_rules! numbered {
                 }
             }
 
-            /// Finds one by its number.
+            /// Finds a variant by its number.
             pub fn from_number(number: i8) -> Option<Self> {
                 Self::ALL.iter().copied().find(|variant| variant.number() == number)
             }
 
-            /// Finds one by its name, in upper or lower case, with or without separators.
+            /// Finds a variant by its name, in upper or lower case, with or without separators.
             pub fn from_name(name: &str) -> Option<Self> {
                 let bare = |text: &str| text.replace(['_', '-', ' '], "").to_ascii_uppercase();
                 Self::ALL.iter().copied().find(|variant| bare(variant.name()) == bare(name))
@@ -107,7 +107,7 @@ numbered! {
     PatternType {
         /// The resource of that name, or all of them if it is `*`.
         Literal = 3 "LITERAL",
-        /// All resources whose names begin like that.
+        /// All resources whose names begin with the rule's name.
         Prefixed = 4 "PREFIXED",
     }
 }
@@ -115,16 +115,16 @@ numbered! {
 numbered! {
     /// What a rule says.
     Permission {
-        /// It forbids. This wins over every permission.
+        /// The rule forbids the operation. This wins over every permission.
         Deny = 2 "DENY",
-        /// It permits.
+        /// The rule permits the operation.
         Allow = 3 "ALLOW",
     }
 }
 
 impl Operation {
-    /// Whether a rule about this operation speaks about `wanted` too. Who may read, write, delete or alter may also
-    /// describe.
+    /// Whether a rule about this operation also applies to `wanted`. A permission to read, write, delete or alter
+    /// implies describe.
     pub fn covers(self, wanted: Self, permission: Permission) -> bool {
         if self == wanted || self == Self::All {
             return true;
@@ -142,7 +142,7 @@ impl Operation {
 pub const CLUSTER: &str = "kafka-cluster";
 /// Stands for every resource, principal or host.
 pub const WILDCARD: &str = "*";
-/// The principal that stands for all of them.
+/// The principal that stands for all users.
 pub const EVERYONE: &str = "User:*";
 
 /// One rule. All of its parts together identify it.
@@ -160,7 +160,7 @@ pub struct Acl {
     pub host: String,
     /// The operation.
     pub operation: Operation,
-    /// Whether it is permitted or forbidden.
+    /// Whether the operation is permitted or forbidden.
     pub permission: Permission,
 }
 
@@ -176,7 +176,8 @@ impl AclHost {
 }
 
 impl Acl {
-    /// Checks that a Highwater broker can store and honour it as a rule for users. The error says why no request can ever match it.
+    /// Checks that a Highwater broker can store and honour this ACL as a rule for users. The error says why no request
+    /// can ever match it.
     pub fn check(&self) -> Result<(), String> {
         let Self { resource_name, principal, .. } = self;
         check_length("the name of the resource", resource_name)?;
@@ -197,7 +198,7 @@ impl Acl {
         Ok(())
     }
 
-    /// Returns the addresses that its host stands for, or `None` if no client can match it.
+    /// Returns the addresses that the ACL's host stands for, or `None` if no client can match it.
     pub fn addresses(&self) -> Option<AclHost> {
         AclHost::of_rule(&self.host, self.permission)
     }
@@ -238,7 +239,7 @@ impl PatternFilter {
         }
     }
 
-    /// Finds one by its number.
+    /// Finds a pattern filter by its number.
     pub fn from_number(number: i8) -> Option<Self> {
         match number {
             1 => Some(Self::Any),
@@ -268,7 +269,7 @@ pub struct AclFilter {
 }
 
 impl AclFilter {
-    /// Whether it finds this rule.
+    /// Whether the filter matches this ACL.
     pub fn fits(&self, acl: &Acl) -> bool {
         fn given<T: PartialEq>(wanted: Option<&T>, found: &T) -> bool {
             wanted.is_none_or(|wanted| wanted == found)

@@ -12,19 +12,19 @@ const MAPPED_BITS: u32 = Ipv6Addr::BITS - Ipv4Addr::BITS;
 /// A set of addresses. All spellings of one set are equal, and an IPv4-mapped address equals its IPv4 address.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum AclHost {
-    /// `*`
+    /// All clients, written as `*`.
     All,
     /// The addresses of one family that begin with the same bits. A single address is the network of all its bits.
     Network {
         /// The lowest address.
         first: IpAddr,
-        /// The number of bits that all have in common.
+        /// The length of the network's prefix in bits.
         prefix: u32,
     },
 }
 
 impl AclHost {
-    /// Whether it stands for a client. Only `*` stands for one whose address is not known.
+    /// Whether the host matches a client's address. Only `*` matches a client whose address is not known.
     pub fn contains(self, address: Option<IpAddr>) -> bool {
         let Self::Network { first, prefix } = self else { return true };
         let address = address.map(|address| address.to_canonical());
@@ -63,7 +63,7 @@ impl FromStr for AclHost {
     }
 }
 
-/// The shortest spelling.
+/// Prints the host in its shortest spelling.
 impl fmt::Display for AclHost {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {

@@ -29,7 +29,7 @@ pub enum DecodeError {
         count: usize,
         /// The bytes that are left.
         left: usize,
-        /// The largest number of elements that they can hold.
+        /// The largest number of elements that the remaining bytes can hold.
         most: usize,
     },
     /// Decoding the message would allocate far more memory than its size justifies.
@@ -52,7 +52,7 @@ pub enum DecodeError {
     UnknownRecordVersion {
         /// The type of the record.
         kind: i16,
-        /// The version of its value.
+        /// The version of the record's value.
         version: i16,
     },
     /// An unknown API key.

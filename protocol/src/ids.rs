@@ -22,7 +22,7 @@ pub struct LeaderEpoch(pub i32);
 pub struct EntryId {
     /// The entry's index.
     pub index: Index,
-    /// The term in which it was proposed.
+    /// The term in which the entry was proposed.
     pub term: LeaderEpoch,
 }
 

@@ -15,10 +15,10 @@ pub enum Amount {
 }
 
 impl Amount {
-    /// All of them.
+    /// All kinds of amount.
     pub const ALL: [Self; 3] = [Self::Disk, Self::Partitions, Self::Schemas];
 
-    /// Returns the name of its limit.
+    /// Returns the name of this amount's limit.
     pub fn name(self) -> &'static str {
         match self {
             Self::Disk => "disk",
@@ -27,7 +27,7 @@ impl Amount {
         }
     }
 
-    /// Finds one by the name of its limit.
+    /// Finds an amount by the name of its limit.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|amount| amount.name() == name)
     }
@@ -36,7 +36,7 @@ impl Amount {
 /// How close an amount is to its limit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Fullness {
-    /// There is room.
+    /// Less than 80 % are used.
     Low,
     /// 80 % are used.
     Near,

@@ -20,12 +20,12 @@ pub enum MirrorOperation {
 }
 
 impl MirrorOperation {
-    /// Returns its number in a request.
+    /// Returns the operation's number in a request.
     pub fn number(self) -> i8 {
         self as i8
     }
 
-    /// Returns its verb, such as `promote`.
+    /// Returns the operation's verb, such as `promote`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Create => "create",
@@ -49,7 +49,7 @@ impl MirrorOperation {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[non_exhaustive]
 pub enum CopyState {
-    /// It copies records as they come.
+    /// The leader copies records as they come.
     #[default]
     Copying,
     /// The mirror is paused.
@@ -81,7 +81,7 @@ impl CopyState {
         Self::Failed,
     ];
 
-    /// Returns its name in a response, such as `source-deleted`.
+    /// Returns the state's name in a response, such as `source-deleted`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Copying => "copying",
@@ -118,7 +118,7 @@ pub enum Severity {
 }
 
 impl Severity {
-    /// Returns its number in a response.
+    /// Returns the severity's number in a response.
     pub fn number(self) -> i8 {
         self as i8
     }

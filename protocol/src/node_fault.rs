@@ -9,9 +9,9 @@ pub const HEALTH_CLIENT_ID: &str = "highwater-health";
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum NodeFault {
-    /// It reaches the other nodes, but they do not reach it.
+    /// The node reaches the other nodes, but they do not reach it.
     Deaf(i32),
-    /// It exchanges heartbeats with no other node. They may all be down.
+    /// The node exchanges heartbeats with no other node. They may all be down.
     Isolated(i32),
     /// Heartbeats arrive, but entries do not.
     LostEntries {
@@ -27,18 +27,18 @@ pub enum NodeFault {
         /// The receiver.
         to: i32,
     },
-    /// Its disk is much slower than those of most nodes.
+    /// The node's disk is much slower than those of most nodes.
     SlowDisk(i32),
-    /// Its entries arrive much more slowly than those of most nodes.
+    /// The node's entries arrive much more slowly than those of most nodes.
     SlowLinks(i32),
-    /// It has formed a cluster of its own beside that of its peers, and serves no clients.
+    /// The node has formed a cluster of its own beside that of its peers, and serves no clients.
     SecondCluster(i32),
-    /// It lacks the memory to receive a large record from another node.
+    /// The node lacks the memory to receive a large record from another node.
     NoMemory(i32),
 }
 
 impl NodeFault {
-    /// Returns it as it is sent.
+    /// Converts the fault to its form in a DescribeNodes response.
     pub fn described(self) -> DescribedFault {
         let (kind, node_id, receiver_id) = match self {
             Self::Deaf(node_id) => ("deaf", node_id, -1),
@@ -53,7 +53,7 @@ impl NodeFault {
         DescribedFault { kind: kind.to_owned(), node_id, receiver_id }
     }
 
-    /// Returns `None` for a kind of a later release.
+    /// Converts a fault from a DescribeNodes response. Returns `None` for a kind of a later release.
     pub fn of(described: &DescribedFault) -> Option<Self> {
         let DescribedFault { node_id, receiver_id, .. } = *described;
         match described.kind.as_str() {

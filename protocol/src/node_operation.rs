@@ -26,7 +26,7 @@ pub enum NodeOperation {
 }
 
 impl NodeOperation {
-    /// Returns its number in the request.
+    /// Returns the operation's number in a request.
     pub fn number(self) -> i8 {
         self as i8
     }

@@ -28,7 +28,7 @@ macro_rules! plantable {
         }
 
         impl Bug {
-            /// All of them.
+            /// All planted bugs of this crate.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
             /// Describes the bug.

@@ -27,7 +27,7 @@ pub enum AcknowledgeType {
 }
 
 impl AcknowledgeType {
-    /// Returns its number in a request.
+    /// Returns the type's number in a request.
     pub fn number(self) -> i8 {
         self as i8
     }
@@ -54,9 +54,9 @@ pub mod letter {
     pub const PREFIX: &str = "__dlq.errors.";
     /// Name of the record's topic.
     pub const TOPIC: &str = "__dlq.errors.topic";
-    /// Id of that topic, as a UUID with hyphens. Kafka does not write it.
+    /// Id of the record's topic, as a UUID with hyphens. Kafka does not write it.
     pub const TOPIC_ID: &str = "__dlq.errors.topic.id";
-    /// An epoch of the partition's leader in which the record had that offset. Kafka does not write it.
+    /// A leader epoch in which the record had its offset. Kafka does not write it.
     pub const LEADER_EPOCH: &str = "__dlq.errors.leader.epoch";
     /// The record's partition.
     pub const PARTITION: &str = "__dlq.errors.partition";
@@ -66,7 +66,7 @@ pub mod letter {
     pub const GROUP: &str = "__dlq.errors.group";
     /// How often the record was delivered.
     pub const DELIVERY_COUNT: &str = "__dlq.errors.delivery.count";
-    /// Why it failed.
+    /// Why the record failed.
     pub const MESSAGE: &str = "__dlq.errors.message";
     /// `true` if the letter has the record's key, value and headers. Kafka does not write it.
     pub const IS_COPY: &str = "__dlq.errors.copy";

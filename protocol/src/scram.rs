@@ -2,7 +2,7 @@
 
 /// Random bytes of a salt.
 pub const SALT_BYTES: usize = 17;
-/// Random bits in the first of them: Java's tool draws 130 in all.
+/// The mask for the first byte of a salt: Java's tool draws 130 random bits in all.
 const FIRST_BITS: u8 = 0b11;
 
 /// Writes 130 bits as Java's tool does, in base 36.
@@ -39,7 +39,7 @@ pub enum ImportOutcome {
 }
 
 impl ImportOutcome {
-    /// Returns its number in the response.
+    /// Returns the outcome's number in a response.
     pub fn number(self) -> i8 {
         self as i8
     }
@@ -51,7 +51,7 @@ impl ImportOutcome {
             .find(|outcome| outcome.number() == number)
     }
 
-    /// Returns its name, as the command line prints it.
+    /// Returns the outcome's name, as the command line prints it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Created => "created",

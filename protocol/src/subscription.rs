@@ -16,7 +16,7 @@ pub enum SubscriptionOperation {
 }
 
 impl SubscriptionOperation {
-    /// Returns its number in a request.
+    /// Returns the operation's number in a request.
     pub fn number(self) -> i8 {
         self as i8
     }
@@ -32,7 +32,7 @@ impl SubscriptionOperation {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[non_exhaustive]
 pub enum DeliveryState {
-    /// It sends records as they come.
+    /// The leader sends records as they come.
     #[default]
     Delivering,
     /// The subscription is paused, and the leader's requests have ended.
@@ -43,12 +43,13 @@ pub enum DeliveryState {
     BackingOff,
     /// A record has no attempts left, and the subscription may neither drop it nor make it a dead letter.
     Blocked,
-    /// It sends nothing until somebody acts: the owner lacks a right, or `push.allow` does not list the endpoint.
+    /// The leader sends nothing until somebody acts: the owner lacks a permission, or `push.allow` does not list the
+    /// endpoint.
     Stopped,
 }
 
 impl DeliveryState {
-    /// Returns its name in a response, such as `backing_off`.
+    /// Returns the state's name in a response, such as `backing_off`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Delivering => "delivering",

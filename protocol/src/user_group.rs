@@ -14,7 +14,7 @@ pub const TOKEN_GROUP: &str = "Group:sso:";
 /// The groups that a client's token names. The default is that of a client without a token.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct TokenGroups {
-    /// As the identity provider spells them.
+    /// The groups' names, as the identity provider spells them.
     pub names: Arc<BTreeSet<String>>,
     /// Whether the client may be in further groups, because the claim is missing or cut.
     pub is_incomplete: bool,

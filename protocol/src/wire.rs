@@ -13,8 +13,9 @@ use crate::error::{DecodeError, EncodeError};
 pub const LENGTH_BYTES: usize = 4;
 /// Largest number of tagged fields in one section.
 const MAX_TAGS: u32 = 64;
-/// The memory that decoding a message may allocate: a multiple of its size, and a constant.
+/// Decoding a message may allocate this multiple of its size, plus [`BUDGET_CONSTANT`].
 const BUDGET_FACTOR: usize = 16;
+/// The memory that decoding any message may allocate, whatever its size.
 const BUDGET_CONSTANT: usize = 64 * 1024;
 /// The longest string in bytes: Kafka's limit of a signed 16-bit length, also where the compact encoding allows more.
 const MAX_STRING_BYTES: usize = 32_767;
@@ -131,7 +132,7 @@ impl Reader {
         self.limit
     }
 
-    /// Lowers that limit. Call it before decoding.
+    /// Lowers the limit for the allocations of decoding. Call it before decoding.
     pub fn limit_allocations(&mut self, max_bytes: usize) {
         self.limit = self.limit.min(max_bytes);
         self.budget = self.limit;

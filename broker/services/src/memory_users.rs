@@ -10,8 +10,9 @@ use crate::base::memory::{self, Breakdown, MemoryUser};
 use crate::base::sockets;
 use crate::shell::Shell;
 
-/// The usual memory of a replica, and of a connection without its buffers, in the process and in the kernel.
+/// The usual memory of a replica, in the process and in the kernel.
 const REPLICA_BYTES: usize = 9 << 10;
+/// The usual memory of a connection without its buffers, in the process and in the kernel.
 const CONNECTION_BYTES: usize = 12 << 10;
 /// The pools whose holders have requests or responses in memory.
 const REQUEST_POOLS: [&str; 7] = [
@@ -24,8 +25,9 @@ const REQUEST_POOLS: [&str; 7] = [
     "probe_bytes",
 ];
 const SUBSCRIPTION_POOLS: [&str; 3] = ["push_request_bytes", "push_read_bytes", "push_waiting_bytes"];
-/// How often the log looks for a shortage, and the least time between two lines about the same cause.
+/// How often the node checks for a memory shortage to log.
 const SHORTAGE_CHECK: Duration = Duration::from_secs(2);
+/// Minimum interval between two log lines about the same cause of a shortage.
 const SHORTAGE_LOG: Duration = Duration::from_secs(600);
 
 /// Estimates what uses the memory now. It reads all ACLs and settings, which may take some milliseconds.

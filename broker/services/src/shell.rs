@@ -71,7 +71,7 @@ pub struct Shell {
     pub broad_requests: BroadRequests,
     pub authorizer: Authorizer,
     pub meters: Meters,
-    /// For measuring the disk of a prefix.
+    /// One lock per prefix, which serializes the measurements of its disk use.
     pub disk_turns: NamedTurns,
     pub audit: Arc<Audit>,
     pub events: Arc<EventLog>,
@@ -87,7 +87,8 @@ pub struct Shell {
     pub deliveries: Deliveries,
     pub backups: Backups,
     pub mirrors: Mirrors,
-    /// Is set before the first client connects. It is weak, because the function holds the shell.
+    /// Creates clients that act for the node itself. It is set before the first client connects, and is weak because
+    /// the function holds the shell.
     pub own_clients: OnceLock<Weak<OwnClients>>,
 }
 
@@ -186,12 +187,12 @@ impl Shell {
 pub struct RemoteClient {
     pub address: SocketAddr,
     pub connection: Connection,
-    /// Index of the configured listener that it connected to.
+    /// Index of the configured listener that the client connected to.
     pub listener: usize,
-    /// Whether it has fetched records, as only a consumer does.
+    /// Whether the client has fetched records, as only a consumer does.
     pub has_fetched: bool,
     /// Whether a node has opened the connection, for itself or for a caller.
     pub is_delegated: bool,
-    /// The address to advertise to it instead of the listener's, if any.
+    /// The address to advertise to this client instead of the listener's, if any.
     pub reached_at: Option<SocketAddr>,
 }

@@ -122,7 +122,8 @@ impl Admin {
     }
 }
 
-/// Fails on a number that is not known: an ACL that is left out might be a DENY.
+/// Builds an ACL from the numbers of its resource type, pattern type, operation and permission. An unknown number is an
+/// error, because an omitted ACL might be a DENY.
 fn acl(numbers: [i8; 4], resource_name: String, principal: String, host: String) -> Result<Acl> {
     let [resource_type, pattern_type, operation, permission] = numbers;
     let unknown = || Error::new(Kind::Protocol, format!("an ACL for {resource_name} has numbers {numbers:?}"));

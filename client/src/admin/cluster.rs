@@ -45,7 +45,7 @@ pub struct Quorum {
     pub leader: i32,
     /// The leader epoch.
     pub epoch: i32,
-    /// The high watermark of its log.
+    /// The high watermark of the controller's log.
     pub high_watermark: i64,
     /// The members, ordered by broker id.
     pub members: Vec<QuorumMember>,
@@ -56,11 +56,11 @@ pub struct Quorum {
 pub struct QuorumMember {
     /// The broker id.
     pub broker: i32,
-    /// Whether it is a voter; otherwise it is a learner.
+    /// Whether the member is a voter; otherwise it is a learner.
     pub is_voter: bool,
-    /// The end of its log.
+    /// The end of the member's log.
     pub log_end: i64,
-    /// When the leader last heard from it, in milliseconds since the Unix epoch; -1 if unknown.
+    /// When the leader last heard from the member, in milliseconds since the Unix epoch; -1 if unknown.
     pub heard_at: i64,
 }
 

@@ -29,7 +29,7 @@ pub enum EventLevel {
     /// Something happened as it should.
     #[default]
     Info,
-    /// An operator should look at it.
+    /// Something that an operator should look at.
     Warn,
     /// Something failed.
     Error,
@@ -55,11 +55,11 @@ impl EventLevel {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Event {
-    /// When the first node logged it, in milliseconds since the Unix epoch.
+    /// When the first node logged the event, in milliseconds since the Unix epoch.
     pub timestamp_ms: i64,
-    /// The ids of the nodes that logged it, in order.
+    /// The ids of the nodes that logged the event, in order.
     pub nodes: Vec<i32>,
-    /// How serious it is.
+    /// How serious the event is.
     pub level: EventLevel,
     /// What happened.
     pub message: String,
@@ -76,9 +76,9 @@ pub struct EventQuery {
     limit: Option<usize>,
     /// The sequence number of the last event that each node has sent.
     cursors: BTreeMap<i32, i64>,
-    /// Where the first answer began. A node that answers only later does not add older events.
+    /// The time at which the first result began. A node that answers only later does not add older events.
     begin_ms: Option<i64>,
-    /// The newest events that were returned. Further nodes may still send them.
+    /// The newest events that were returned, to recognize them when further nodes send them too.
     returned: Vec<Event>,
 }
 
@@ -101,7 +101,7 @@ impl EventQuery {
         Self { level, ..self }
     }
 
-    /// Selects only the newest events, at most so many.
+    /// Selects only the newest `limit` events.
     #[must_use]
     pub fn limit(self, limit: usize) -> Self {
         Self { limit: Some(limit), ..self }
@@ -129,7 +129,7 @@ pub struct Events {
     pub answered: Vec<i32>,
     /// The nodes whose events are missing, each with the reason.
     pub unanswered: BTreeMap<i32, Error>,
-    /// The query for all events after these.
+    /// The query that returns the events after this result.
     pub next: EventQuery,
 }
 

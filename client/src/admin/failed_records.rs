@@ -20,21 +20,21 @@ pub struct FailedRecords {
     pub topic: String,
     /// The id of that topic.
     pub topic_id: Uuid,
-    /// Their partition.
+    /// The partition of the failed records.
     pub partition: i32,
-    /// Their offsets. Retention may have deleted some of these records since.
+    /// The offsets of the failed records. Retention may have deleted some of them since.
     pub offsets: RangeInclusive<i64>,
-    /// An epoch of the partition's leader in which they had these offsets.
+    /// A leader epoch in which the records had these offsets.
     pub leader_epoch: Option<i32>,
-    /// How often they were delivered.
+    /// How often the records were delivered.
     pub attempts: u32,
-    /// When the last of them was given up, in ms since 1970.
+    /// When the last of the records was given up, in ms since 1970.
     pub failed_at: Option<i64>,
-    /// Why they failed. It is empty unless the client may read the topic.
+    /// Why the records failed. It is empty unless the client may read the topic.
     pub reason: String,
     /// If the broker has merged several ranges into this one: how many of its records have failed at most.
     pub merged_records: Option<i64>,
-    /// Whether they block a push subscription, which keeps retrying them.
+    /// Whether the records block a push subscription, which keeps retrying them.
     pub is_blocking: bool,
 }
 

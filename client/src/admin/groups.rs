@@ -97,7 +97,7 @@ pub struct MemberDescription {
     pub client: String,
     /// The client's host.
     pub host: String,
-    /// The partitions that it owns, by topic. Empty for other protocol types than `consumer`.
+    /// The partitions that the member owns, by topic. Empty for other protocol types than `consumer`.
     pub partitions: Vec<(String, Vec<i32>)>,
     /// The target assignment, in the consumer protocol.
     pub target: Option<MemberTarget>,

@@ -12,17 +12,18 @@ use crate::error::{Result, check_code};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Identity {
-    /// How ACLs name it, as in `User:orders`.
+    /// The client's principal, as ACLs name it, such as `User:orders`.
     pub principal: String,
-    /// What people call it, if an identity provider has said that.
+    /// The user's display name, if an identity provider has supplied one.
     pub name: Option<String>,
-    /// The principals of its groups: those of the cluster, and those of its token.
+    /// The principals of the client's groups: those of the cluster, and those of its token.
     pub groups: Vec<String>,
-    /// False if its token has no complete list. Then every DENY for a group from tokens applies to it.
+    /// False if the client's token has no complete list of groups. Then every DENY for a group from tokens applies to
+    /// it.
     pub has_all_groups: bool,
     /// True for a super user, and where ACLs are not enforced.
     pub may_do_everything: bool,
-    /// The ACLs that apply to it: by its name, to all users, or through a group.
+    /// The ACLs that apply to the client: by its name, to all users, or through a group.
     pub acls: Vec<Acl>,
 }
 

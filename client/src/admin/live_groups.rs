@@ -17,7 +17,7 @@ pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The groups that could be listed.
 #[derive(Clone, Debug, Default)]
 pub struct LiveGroups {
-    /// By id.
+    /// The groups, ordered by id.
     pub groups: Vec<GroupListing>,
     /// Why groups may be missing; empty if all are listed.
     pub missing: Vec<Error>,

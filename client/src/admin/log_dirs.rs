@@ -13,9 +13,9 @@ use crate::error::{Kind, Result, check_code};
 pub struct LogDir {
     /// The path on the broker's host.
     pub path: String,
-    /// The size of its volume in bytes, if the broker sent it.
+    /// The size of the directory's volume in bytes, if the broker sent it.
     pub total_bytes: Option<i64>,
-    /// The free bytes of its volume, if the broker sent them.
+    /// The free bytes of the directory's volume, if the broker sent them.
     pub usable_bytes: Option<i64>,
     /// The replicas in this directory.
     pub replicas: Vec<ReplicaSize>,
@@ -28,7 +28,7 @@ pub struct ReplicaSize {
     pub topic: String,
     /// The partition.
     pub partition: i32,
-    /// The size of its log in bytes.
+    /// The size of the replica's log in bytes.
     pub bytes: i64,
 }
 

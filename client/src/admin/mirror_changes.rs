@@ -15,7 +15,7 @@ use super::results::known;
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
-/// The node asks the source before it answers, for up to two minutes.
+/// Time limit for a change of a mirror. The node asks the source before it answers, for up to two minutes.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// What a new mirror copies. A number is `None` if the source does not tell it, or if the mirror leaves such things out.
@@ -34,7 +34,7 @@ pub struct MirrorPlan {
     pub quotas: Option<i64>,
     /// The number of schemas.
     pub schemas: Option<i64>,
-    /// How many bytes of topics this cluster has room for, with all their replicas.
+    /// How many bytes of topics fit into this cluster, with all their replicas.
     pub free_bytes: Option<i64>,
     /// What is not copied, and what will not work here, the most severe first.
     pub findings: Vec<MirrorFinding>,
@@ -44,11 +44,11 @@ pub struct MirrorPlan {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PlannedTopic {
-    /// Its name.
+    /// The topic's name.
     pub name: String,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     pub partitions: i32,
-    /// The offsets to copy.
+    /// The number of offsets to copy.
     pub records: Option<i64>,
     /// The bytes to copy.
     pub bytes: Option<i64>,
@@ -61,10 +61,10 @@ pub struct PlannedTopic {
 pub struct Promotion {
     /// Whether the topics are promoted.
     pub outcome: PromotionOutcome,
-    /// Why they are not.
+    /// Why the topics are not promoted.
     pub reason: Option<String>,
-    /// The partitions that prevent it. Once it is done, all partitions: the source has records that this cluster lacks where
-    /// [`PartitionEnd::is_complete`] is false.
+    /// The partitions that prevent the promotion. Once it is done, all partitions: the source has records that this
+    /// cluster lacks where [`PartitionEnd::is_complete`] is false.
     pub ends: Vec<PartitionEnd>,
 }
 
@@ -72,7 +72,7 @@ pub struct Promotion {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum PromotionOutcome {
-    /// They accept records. In a dry run, they could be promoted now.
+    /// The topics are promoted, and accept records. In a dry run, they could be promoted now.
     Done,
     /// Records are still written to the source, or copied. Try again.
     Waiting,

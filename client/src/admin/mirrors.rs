@@ -22,17 +22,17 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Mirror {
-    /// Its name.
+    /// The mirror's name.
     pub name: String,
-    /// The id of the cluster that it copies.
+    /// The id of the cluster that the mirror copies.
     pub source_cluster_id: String,
     /// Whether the whole mirror is paused.
     pub is_paused: bool,
-    /// Its settings, without the values of secrets.
+    /// The mirror's settings, without the values of secrets.
     pub settings: Vec<MirrorSetting>,
-    /// Its topics, by name.
+    /// The mirrored topics, ordered by name.
     pub topics: Vec<MirroredTopic>,
-    /// What it does not copy, and what will not work here, the most severe first.
+    /// What the mirror does not copy, and what will not work here, the most severe first.
     pub findings: Vec<MirrorFinding>,
     /// The nodes that did not report their partitions, each with the reason.
     pub unanswered: BTreeMap<i32, Error>,
@@ -49,13 +49,13 @@ impl Mirror {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct MirrorSetting {
-    /// Its name.
+    /// The setting's name.
     pub name: String,
-    /// Its value; `None` for a secret, or if it has none.
+    /// The setting's value; `None` for a secret, or if it has none.
     pub value: Option<String>,
-    /// Whether it has its default.
+    /// Whether the setting has its default value.
     pub is_default: bool,
-    /// Whether the cluster hides its value.
+    /// Whether the cluster hides the setting's value.
     pub is_secret: bool,
 }
 
@@ -63,11 +63,11 @@ pub struct MirrorSetting {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct MirroredTopic {
-    /// Its name, here and at the source.
+    /// The topic's name, here and at the source.
     pub name: String,
     /// `copying`, `paused`, `promoting` or `promoted`.
     pub state: String,
-    /// All its partitions, in order.
+    /// All partitions of the topic, in order.
     pub partitions: Vec<MirroredPartition>,
 }
 
@@ -77,7 +77,7 @@ impl MirroredTopic {
         MirroredTopicState::from_name(&self.state)
     }
 
-    /// Whether it accepts records, and is no longer copied.
+    /// Whether the topic is promoted: it accepts records, and is no longer copied.
     pub fn is_promoted(&self) -> bool {
         self.state() == MirroredTopicState::Promoted
     }
@@ -87,11 +87,11 @@ impl MirroredTopic {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct MirroredPartition {
-    /// Its index.
+    /// The partition number.
     pub partition: i32,
-    /// The leader that has reported it.
+    /// The leader that has reported the partition.
     pub node: Option<i32>,
-    /// What the leader does. This means nothing in a promoted topic.
+    /// The state of copying on the partition's leader. This means nothing in a promoted topic.
     pub state: CopyState,
     /// The offset after the last one that was copied.
     pub copied_end: Option<i64>,
@@ -99,13 +99,13 @@ pub struct MirroredPartition {
     pub source_end: Option<i64>,
     /// The source's last stable offset. Records are copied up to there.
     pub source_stable_end: Option<i64>,
-    /// The time since the source last reported an end that this cluster now has.
+    /// The lag in time: how long ago the source last reported an end offset that this cluster has reached.
     pub lag_ms: Option<i64>,
     /// The bytes that this leader has copied.
     pub copied_bytes: i64,
     /// The offsets that the source deleted before they were copied.
     pub missed_offsets: i64,
-    /// Why it is not copied.
+    /// Why the partition is not being copied.
     pub error: Option<String>,
 }
 
@@ -120,11 +120,11 @@ impl MirroredPartition {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct MirrorFinding {
-    /// How much it matters.
+    /// How serious the finding is.
     pub severity: Severity,
-    /// What sort of thing it is about, such as `topic`, `setting`, `user` or `right`.
+    /// The kind of resource that the finding is about, such as `topic`, `setting`, `user` or `right`.
     pub kind: String,
-    /// The name of that thing.
+    /// The name of the resource that the finding is about.
     pub name: String,
     /// What is the matter, and what to do.
     pub message: String,

@@ -37,29 +37,29 @@ pub struct NodeStatus {
     pub peer_address: Option<String>,
     /// Rack, if it has one.
     pub rack: Option<String>,
-    /// Version number of its release. `None` if it is silent, or too old to say.
+    /// The version of the node's release. `None` if the node is down, or too old to report it.
     pub release: Option<String>,
-    /// Whether it answers; otherwise it is silent.
+    /// Whether the node is reachable.
     pub is_alive: bool,
-    /// What it is used for.
+    /// Whether the node is joining, active, drained or leaving.
     pub mode: NodeMode,
-    /// Whether it votes in the controller's Raft group.
+    /// Whether the node votes in the controller's Raft group.
     pub is_voter: bool,
-    /// Number of its replicas, with those that are moving to or from it.
+    /// The number of the node's replicas, including those that are moving to or from it.
     pub replicas: usize,
-    /// Number of partitions that it leads.
+    /// The number of partitions that the node leads.
     pub leaders: usize,
-    /// Number of those that no other node could lead now.
+    /// The number of partitions that the node leads, and that no other node could lead now.
     pub sole_leaders: usize,
-    /// Size of its replicas, if it says.
+    /// The size of the node's replicas, if it reports that.
     pub log_bytes: Option<i64>,
-    /// Size of its disk, if it says.
+    /// The size of the node's disk, if it reports that.
     pub disk_bytes: Option<i64>,
-    /// Free bytes of its disk, if it says.
+    /// The free bytes of the node's disk, if it reports that.
     pub free_bytes: Option<i64>,
-    /// Why it does not run with its data directory, if it said so before it exited.
+    /// Why the node refuses to run with its data directory, if it reported that before it exited.
     pub refusal: Option<NodeRefusal>,
-    /// Whether its last heartbeat said that one of its disks does not respond.
+    /// Whether the node's last heartbeat said that one of its disks does not respond.
     pub has_stuck_disk: bool,
 }
 
@@ -67,13 +67,13 @@ pub struct NodeStatus {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeMode {
-    /// It was added, and has not started yet.
+    /// The node was added, and has not started yet.
     Joining,
-    /// Everything.
+    /// The node holds replicas and leads partitions as usual.
     Active,
-    /// It leads nothing, so that it can be stopped for maintenance.
+    /// The node leads nothing, so that it can be stopped for maintenance.
     Drained,
-    /// It is being removed.
+    /// The node is being removed.
     Leaving,
 }
 
@@ -95,17 +95,17 @@ impl NodeMode {
 pub struct PartitionMove {
     /// The partition.
     pub partition: TopicPartition,
-    /// The nodes of its replicas before the move, the preferred leader first.
+    /// The nodes of the partition's replicas before the move, the preferred leader first.
     pub from: Vec<i32>,
-    /// The nodes after it.
+    /// The nodes of the partition's replicas after the move.
     pub to: Vec<i32>,
-    /// The bytes that it copies in all.
+    /// The total bytes that the move copies.
     pub bytes: i64,
     /// The bytes that are not copied yet.
     pub bytes_left: i64,
-    /// Whether it has started. A few moves run at a time.
+    /// Whether the move has started. A few moves run at a time.
     pub is_running: bool,
-    /// What holds it up, if anything does.
+    /// What blocks the move, if anything does.
     pub obstacle: Option<String>,
 }
 

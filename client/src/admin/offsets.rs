@@ -17,8 +17,9 @@ use crate::read_options::StartFrom;
 /// How long to retry while a partition has no leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Special timestamps in ListOffsets.
+/// The timestamp with which ListOffsets asks for the end of a partition.
 const LATEST: i64 = -1;
+/// The timestamp with which ListOffsets asks for the start of a partition.
 const EARLIEST: i64 = -2;
 
 /// A partition's offset from ListOffsets.
@@ -50,7 +51,7 @@ pub struct ListedOffset {
 /// What a leader is asked about one partition.
 #[derive(Clone, Copy)]
 struct OffsetLookup {
-    /// Where its result belongs in the list of results.
+    /// The index of this lookup's result in the list of results.
     slot: usize,
     /// A time, [`EARLIEST`] or [`LATEST`].
     timestamp: i64,
@@ -115,7 +116,7 @@ impl Admin {
         }
     }
 
-    /// `leader_of` returns nothing for a topic that the metadata lacks.
+    /// Looks up the offsets at the partitions' leaders. `leader_of` returns `None` for a topic that the metadata lacks.
     async fn ask_leaders(
         &self,
         wanted: &[(String, i32, StartFrom)],

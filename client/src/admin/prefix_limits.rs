@@ -15,7 +15,7 @@ use crate::error::{Result, check_code};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PrefixLimit {
-    /// What the names begin with.
+    /// The prefix of the names that the limit applies to.
     pub prefix: String,
     /// `disk`, `partitions` or `schemas` for an amount; `replicas` or a topic setting for a bound.
     pub name: String,

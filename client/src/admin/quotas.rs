@@ -20,7 +20,7 @@ pub type QuotaEntity = BTreeMap<String, Option<String>>;
 /// The limits of one entity on each broker.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Quota {
-    /// Whom it is for.
+    /// The user, client id or address that the quota applies to.
     pub entity: QuotaEntity,
     /// The limits by name, as in `producer_byte_rate`.
     pub limits: BTreeMap<String, f64>,

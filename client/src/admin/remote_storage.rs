@@ -42,9 +42,10 @@ pub struct NodeBucket {
     pub backup_interval: Option<Duration>,
     /// The backup of the cluster's state, if this node is the controller and backups are on.
     pub backup: Option<Backup>,
-    /// Its age. While there is no controller, each node reads that from the bucket.
+    /// The age of the backup of the cluster's state. While there is no controller, each node reads that from the
+    /// bucket.
     pub backup_age: Option<Duration>,
-    /// Why the last attempt at that backup failed.
+    /// Why the last backup of the cluster's state failed.
     pub backup_failure: Option<String>,
     /// How long ago a read of old records last failed, and why.
     pub read_failure: Option<(Duration, String)>,
@@ -54,15 +55,15 @@ pub struct NodeBucket {
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum BucketOwner {
-    /// The node has not read it yet.
+    /// The node has not read the bucket's `owner` object yet.
     #[default]
     Unknown,
     /// The objects belong to this cluster.
     Ours,
-    /// The bucket does not have it.
+    /// The bucket has no `owner` object.
     Missing,
-    /// Another cluster has written it. That cluster has the same id as this one if either runs on a copy of the other's disks.
-    /// There is no id if the object is damaged.
+    /// Another cluster has written the `owner` object. That cluster has the same id as this one if either runs on a
+    /// copy of the other's disks. There is no id if the object is damaged.
     Foreign(Option<Uuid>),
 }
 
@@ -86,13 +87,13 @@ pub struct RemotePartition {
     pub topic: String,
     /// The partition.
     pub partition: i32,
-    /// The node that leads it.
+    /// The node that leads the partition.
     pub leader: i32,
     /// Whether the topic has `remote.storage.enable=true`.
     pub is_tiered: bool,
     /// Whether the topic has `remote.log.copy.disable=true`, and so neither uploads nor backups.
     pub is_copy_disabled: bool,
-    /// Whether it is being restored, and serves no clients yet.
+    /// Whether the partition is being restored, and serves no clients yet.
     pub is_restoring: bool,
     /// The size of the log on the leader's disk.
     pub local_bytes: i64,
@@ -108,7 +109,7 @@ pub struct RemotePartition {
     pub waiting_bytes: i64,
     /// How long a segment has been ready, without any being uploaded.
     pub waiting_for: Option<Duration>,
-    /// Its backup, if it gets one.
+    /// The state of the partition's backup, if it gets one.
     pub backup: Option<Backup>,
     /// Why the leader's last work in the bucket failed.
     pub failure: Option<String>,
@@ -199,7 +200,7 @@ fn backup_of(interval_ms: i64, age_ms: i64, led_ms: i64) -> Option<Backup> {
     Some(Backup { interval: duration(interval_ms)?, age: duration(age_ms), led_for: duration(led_ms)? })
 }
 
-/// A negative number stands for none.
+/// Converts milliseconds to a duration. A negative number stands for none.
 fn duration(ms: i64) -> Option<Duration> {
     u64::try_from(ms).ok().map(Duration::from_millis)
 }

@@ -36,29 +36,29 @@ pub enum Restore {
     Cluster(String),
     /// One topic, also a deleted one.
     Topic {
-        /// The cluster that had it, as for [`Restore::Cluster`], unless that is this one.
+        /// The cluster that had the topic, as for [`Restore::Cluster`], unless that is this one.
         cluster: Option<String>,
-        /// Its name, or its id if several topics had that name.
+        /// The topic's name, or its id if several topics had that name.
         topic: String,
-        /// The name that it gets. An empty one is its old name.
+        /// The name of the restored topic. If this is empty, it keeps its old name.
         new_name: String,
     },
     /// Own the cluster's folder in the bucket, and those of the clusters that it was restored from. They can no longer upload.
     TakeOver,
     /// Give up the restore of a cluster, and keep what has come back so far.
     Cancel,
-    /// Delete a history that a recovery has left.
+    /// Delete a backup series that was abandoned after a recovery.
     DeleteHistory {
-        /// The cluster that had it, unless that is this one.
+        /// The cluster that had the backup series, unless that is this one.
         cluster: Option<String>,
-        /// Its number.
+        /// The number of the abandoned backup series.
         history: u32,
     },
-    /// Stop keeping the backup from which the cluster with this id was restored, as after a rehearsal.
+    /// Stop keeping the backup from which the cluster with this id was restored, as after a test restore.
     Unpin(String),
     /// Delete the earlier backups of a topic, in all histories.
     DeleteBackups {
-        /// Its name or id.
+        /// The topic's name or id.
         topic: String,
         /// Backups from this time on stay, in ms since 1970.
         before_ms: i64,
@@ -71,7 +71,7 @@ pub enum Restore {
 pub struct RestoreOptions {
     /// Take the newest backup at or before this time, in ms since 1970.
     pub at_ms: Option<i64>,
-    /// Take the backups of this left history.
+    /// Restore from the abandoned backup series with this number.
     pub history: Option<u32>,
     /// Restore a topic of another cluster or history without its schemas, even if their ids mean others here.
     pub skips_schemas: bool,
@@ -102,25 +102,25 @@ impl BackupReport {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ClusterBackup {
-    /// Its id.
+    /// The cluster's id.
     pub cluster_id: String,
     /// `own`, `recent` (it may be running), `stopped`, `taken_over`, `half_restored`, `no_backup` or `damaged`.
     pub state: String,
-    /// The time of its backup, in ms since 1970.
+    /// The time of the cluster's backup, in ms since 1970.
     pub saved_at_ms: Option<i64>,
-    /// The cluster that has taken over from it.
+    /// The cluster that has taken over from this one.
     pub taken_over_by: Option<String>,
-    /// The number of its topics.
+    /// The number of topics in the backup.
     pub topics: i32,
-    /// The number of its groups.
+    /// The number of groups in the backup.
     pub groups: i32,
     /// The earliest time that can be restored, in ms since 1970.
     pub earliest_ms: Option<i64>,
-    /// The histories that it has left, and that have what its present one lacks.
+    /// The cluster's abandoned backup series, which have records that its current series lacks.
     pub histories: Vec<LeftHistory>,
-    /// The clusters that were restored from it, and for which it keeps a backup.
+    /// The clusters that were restored from this one, and for which it keeps a backup.
     pub pinned_by: Vec<String>,
-    /// Whether it was restored from another cluster, and has not taken over.
+    /// Whether the cluster is a test restore: it was restored from another cluster, and has not taken over.
     pub is_rehearsal: bool,
 }
 
@@ -131,15 +131,15 @@ impl ClusterBackup {
     }
 }
 
-/// The backups from before a recovery that has lost records.
+/// An abandoned backup series: the backups from before a recovery that lost records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct LeftHistory {
-    /// Its number.
+    /// The number of the backup series.
     pub number: u32,
-    /// About when it was last backed up, in ms since 1970.
+    /// About when the series got its last backup, in ms since 1970.
     pub saved_at_ms: Option<i64>,
-    /// The topics of which it has records that the present history lacks.
+    /// The topics of which this series has records that the current one lacks.
     pub topics: Vec<String>,
 }
 
@@ -147,15 +147,15 @@ pub struct LeftHistory {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct TopicBackup {
-    /// Its name.
+    /// The topic's name.
     pub name: String,
-    /// Its id.
+    /// The topic's id.
     pub id: String,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     pub partitions: i32,
-    /// The size of its objects, if that is known.
+    /// The size of the topic's objects in the bucket, if that is known.
     pub bytes: Option<i64>,
-    /// In ms since 1970: its last upload or, in a listing, when it was deleted.
+    /// The time of the topic's last upload or, in a listing, of its deletion, in ms since 1970.
     pub saved_at_ms: Option<i64>,
     /// In a listing: the earliest time that can be restored, in ms since 1970.
     pub earliest_ms: Option<i64>,
@@ -179,9 +179,9 @@ pub struct BackupEnd {
 pub struct RestoreWarning {
     /// A name for programs, such as `no_backup`.
     pub kind: String,
-    /// A sentence.
+    /// The warning as a sentence for people.
     pub message: String,
-    /// The topics, users or whatever else it is about.
+    /// The topics, users or other resources that the warning is about.
     pub subjects: Vec<String>,
 }
 
@@ -320,7 +320,8 @@ impl Admin {
         Ok(unserved)
     }
 
-    /// Asks the controller's leader if it can be reached, so that two operators take turns on one node.
+    /// Sends a RestoreBackup request, to the controller's leader if it is reachable, so that one node serializes the
+    /// requests of several operators.
     async fn call_restore(&self, request: RestoreBackupRequest, what: &str) -> Result<RestoreBackupResponse> {
         self.client.metadata(Some(&[])).await?;
         let connection = self.client.controller_connection().await?;
@@ -333,14 +334,14 @@ impl Admin {
     }
 }
 
-/// An older release knows no operation that needs only a right on a topic.
+/// Whether the error is what an older release answers to an operation that needs only a permission on a topic.
 fn is_from_older_release(response: &RestoreBackupResponse) -> bool {
     [ErrorCode::InvalidRequest, ErrorCode::ClusterAuthorizationFailed]
         .map(ErrorCode::number)
         .contains(&response.error_code)
 }
 
-/// `source` is the id of a cluster, or the URL of its folder.
+/// Builds a RestoreBackup request. `source` is the id of a cluster, or the URL of its folder.
 fn request(operation: RestoreOperation, source: Option<&str>) -> Result<RestoreBackupRequest> {
     let mut request = RestoreBackupRequest { operation: operation as i8, ..Default::default() };
     if let Some(source) = source.map(|source| source.trim().trim_end_matches('/')) {
@@ -363,7 +364,7 @@ fn with_options(request: RestoreBackupRequest, options: RestoreOptions) -> Resto
     }
 }
 
-/// `topic` is a name or an id.
+/// Sets the topic of a request, by name or by id.
 fn with_topic(request: RestoreBackupRequest, topic: String) -> RestoreBackupRequest {
     RestoreBackupRequest { topic_id: Uuid::try_parse(&topic).unwrap_or_default(), topic, ..request }
 }

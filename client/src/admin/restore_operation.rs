@@ -18,9 +18,9 @@ pub enum RestoreOperation {
     EarlierCluster = 5,
     /// Restore one topic as of an earlier time, or from a history. An older release would ignore those fields.
     EarlierTopic = 6,
-    /// Delete a left history.
+    /// Delete an abandoned backup series.
     DeleteHistory = 7,
-    /// End the pins of a restored cluster.
+    /// Stop keeping the backups from which a cluster was restored.
     Unpin = 8,
     /// Delete the backups of a topic from before a time.
     DeleteBackups = 9,

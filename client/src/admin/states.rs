@@ -5,7 +5,7 @@
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum GroupState {
-    /// It has no members.
+    /// The group has no members.
     Empty,
     /// A classic group waits for its members to join.
     PreparingRebalance,
@@ -17,7 +17,7 @@ pub enum GroupState {
     Reconciling,
     /// All members have their partitions.
     Stable,
-    /// It was deleted, or does not exist.
+    /// The group was deleted, or does not exist.
     Dead,
     /// A name that this release does not know.
     Unknown,
@@ -67,7 +67,7 @@ impl GroupType {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum TransactionState {
-    /// It has not started a transaction.
+    /// The producer has not started a transaction.
     Empty,
     /// A transaction is open.
     Ongoing,
@@ -107,13 +107,13 @@ impl TransactionState {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum MirroredTopicState {
-    /// The mirror copies its records.
+    /// The mirror copies the topic's records.
     Copying,
     /// Copying is paused.
     Paused,
-    /// Its promotion has started.
+    /// The topic's promotion has started.
     Promoting,
-    /// It accepts records, and is no longer copied.
+    /// The topic accepts records, and is no longer copied.
     Promoted,
     /// A name that this release does not know.
     Unknown,
@@ -135,19 +135,19 @@ impl MirroredTopicState {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum ClusterBackupState {
-    /// It is the cluster that has answered.
+    /// The backup belongs to the cluster that has answered.
     Own,
-    /// Its backup is recent, so it may be running.
+    /// The cluster's backup is recent, so it may be running.
     Recent,
-    /// Its backup is not recent.
+    /// The cluster's backup is not recent, so it has probably stopped.
     Stopped,
-    /// Another cluster has taken over from it.
+    /// Another cluster has taken over from this one.
     TakenOver,
-    /// Its own restore has not finished.
+    /// The cluster's own restore has not finished.
     HalfRestored,
-    /// The bucket has no backup of its state.
+    /// The bucket has no backup of the cluster's state.
     NoBackup,
-    /// Its backup cannot be read.
+    /// The cluster's backup cannot be read.
     Damaged,
     /// A name that this release does not know.
     Unknown,

@@ -29,7 +29,7 @@ pub struct Subscription {
     pub name: String,
     /// The principal that last changed its settings, such as `User:billing`. Delivery has this principal's rights.
     pub owner: String,
-    /// Whether it is paused.
+    /// Whether the subscription is paused.
     pub is_paused: bool,
     /// All settings in force, defaults included.
     pub settings: Vec<SubscriptionSetting>,
@@ -45,7 +45,7 @@ impl Subscription {
         self.settings.iter().find(|setting| setting.name == name)?.value.as_deref()
     }
 
-    /// Returns the names of its topics.
+    /// Returns the names of the subscription's topics.
     pub fn topics(&self) -> Vec<&str> {
         self.setting("topics").into_iter().flat_map(|names| names.split(',')).collect()
     }
@@ -59,9 +59,9 @@ pub struct SubscriptionSetting {
     pub name: String,
     /// The value. `None` if there is none, or if it is secret.
     pub value: Option<String>,
-    /// Whether nobody has set it.
+    /// Whether the setting has its default, because nobody has set it.
     pub is_default: bool,
-    /// Whether it can be replaced but never read, as `secret`, `secret_url` and `headers.NAME`.
+    /// Whether the setting can be replaced but never read, as `secret`, `secret_url` and `headers.NAME`.
     pub is_secret: bool,
 }
 
@@ -77,13 +77,13 @@ pub struct PartitionDelivery {
     pub node: i32,
     /// The state.
     pub state: DeliveryState,
-    /// Since when it has this state on this node, in milliseconds since the Unix epoch.
+    /// Since when the partition has had this state on this node, in milliseconds since the Unix epoch.
     pub since_ms: i64,
     /// Number of requests that wait for an answer.
     pub in_flight: u32,
     /// Why the last failed request on this node failed, or why delivery has stopped.
     pub last_error: Option<String>,
-    /// The time of that error, in milliseconds since the Unix epoch.
+    /// The time of the last error, in milliseconds since the Unix epoch.
     pub last_error_ms: Option<i64>,
 }
 

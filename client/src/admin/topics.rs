@@ -271,7 +271,7 @@ impl QuotaWait {
         Self { deadline: Instant::now() + Duration::from_millis(TIMEOUT_MS.unsigned_abs().into()) }
     }
 
-    /// Returns whether the request is to be sent again: only if the quota has stopped all of it.
+    /// Waits out the throttle time if the quota has rejected the whole request. Returns whether to send it again.
     async fn has_waited(&self, error_codes: Vec<i16>, throttle_time_ms: i32) -> bool {
         let pause = Duration::from_millis(throttle_time_ms.try_into().unwrap_or(0)).max(RETRY_BACKOFF);
         let exceeded = ErrorCode::ThrottlingQuotaExceeded.number();

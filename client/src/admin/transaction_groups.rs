@@ -35,7 +35,8 @@ impl Admin {
         Ok(groups)
     }
 
-    /// Names all partitions, because the answer would otherwise lack those in which the group has never committed.
+    /// Whether an open transaction has offsets of this group. It names all partitions, because the response would
+    /// otherwise lack those in which the group has never committed.
     async fn has_pending_offsets(&self, group: &str, topics: &[Topic]) -> Result<bool> {
         let named = topics.iter().map(|topic| OffsetFetchRequestTopics {
             name: topic.name.clone(),

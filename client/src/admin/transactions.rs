@@ -61,7 +61,7 @@ pub struct TransactionDescription {
     pub timeout: Duration,
     /// When the transaction began, in milliseconds since the Unix epoch.
     pub started_at: Option<i64>,
-    /// Its partitions that have no marker yet, by topic.
+    /// The transaction's partitions that have no marker yet, by topic.
     pub partitions: Vec<(String, Vec<i32>)>,
 }
 
@@ -87,11 +87,11 @@ pub struct ActiveProducer {
     pub producer_id: i64,
     /// The producer epoch.
     pub producer_epoch: i32,
-    /// The sequence number of its last record.
+    /// The sequence number of the producer's last record.
     pub last_sequence: i32,
-    /// The timestamp of its last record, in milliseconds since the Unix epoch.
+    /// The timestamp of the producer's last record, in milliseconds since the Unix epoch.
     pub last_timestamp: i64,
-    /// The first offset of its open transaction. Consumers of committed records do not get past it.
+    /// The first offset of the producer's open transaction. Consumers of committed records do not get past it.
     pub transaction_start: Option<i64>,
 }
 

@@ -12,7 +12,7 @@ pub struct UnusableReplica {
     pub partition: TopicPartition,
     /// The node of the replica.
     pub node: i32,
-    /// What is wrong with it.
+    /// What is wrong with the replica.
     pub fault: ReplicaFault,
 }
 
@@ -20,11 +20,11 @@ pub struct UnusableReplica {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ReplicaFault {
-    /// Its log is damaged, or its disk has failed or is full.
+    /// The replica's log is damaged, or its disk has failed or is full.
     Offline,
-    /// Its committed records differ from those of the leader.
+    /// The replica's committed records differ from those of the leader.
     Conflict,
-    /// Its node has another data directory now, and the other replicas are no majority.
+    /// The replica's node has another data directory now, and the other replicas are no majority.
     Replaced,
 }
 

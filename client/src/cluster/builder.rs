@@ -151,7 +151,7 @@ impl ClientBuilder {
         Ok(self)
     }
 
-    /// Makes each connection pass a gate.
+    /// Checks each connection's address and cluster id with `gate`.
     #[doc(hidden)]
     pub fn gate(mut self, gate: Arc<Gate>) -> Self {
         self.settings.gate = Some(gate);
@@ -281,7 +281,7 @@ impl ClientBuilder {
 }
 
 impl Client {
-    /// Returns whether it was made by [`ClientBuilder::connect_through`], inside a node.
+    /// Returns whether the client was made by [`ClientBuilder::connect_through`], inside a node.
     pub(crate) fn is_embedded(&self) -> bool {
         self.shared.connector.is_some()
     }

@@ -42,7 +42,7 @@ pub(crate) struct Opened {
 /// A login that worked.
 pub(crate) struct Login {
     pub(crate) mechanism: Mechanism,
-    /// How long the broker accepts it, if not forever.
+    /// How long the broker accepts the login, if not forever.
     pub(crate) lifetime: Option<Duration>,
 }
 
@@ -157,7 +157,7 @@ impl<'a> OpeningConnection<'a> {
         Ok(opening)
     }
 
-    /// A broker that does not support the version of this request responds in version 0 with an error.
+    /// Asks the broker for its API versions. If it rejects the version of this request, asks again in version 0.
     async fn fetch_versions(&mut self, address: SocketAddr) -> Result<Versions> {
         let request = versions_request();
         let frame = match self.exchange(&request, API_VERSIONS_VERSION).await {

@@ -16,7 +16,7 @@ use crate::sasl::{Exchange, Mechanism, Refusal, Sasl, log_in};
 
 /// The part of a session after which it is renewed, in percent: different for each connection, as in Kafka's clients.
 const PART: std::ops::Range<u32> = 85..95;
-/// Other requests have smaller numbers for a long time.
+/// The correlation id of re-authentication requests. Other requests have smaller ones for a long time.
 const CORRELATION_ID: i32 = i32::MAX;
 
 /// The next login of a connection.

@@ -33,7 +33,7 @@ impl fmt::Debug for Connector {
 /// The addresses of a host and port that are being looked up, or why they must not be used.
 pub type Resolving = Pin<Box<dyn Future<Output = std::result::Result<Vec<SocketAddr>, String>> + Send>>;
 
-/// What each connection to another cluster has to pass.
+/// The checks of address and cluster id that each connection to another cluster has to pass.
 pub struct Gate {
     /// Returns the addresses of `host:port`. The client connects to no others.
     pub resolve: Box<dyn Fn(&str) -> Resolving + Send + Sync>,

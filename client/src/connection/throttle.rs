@@ -35,7 +35,7 @@ impl Throttle {
         }
     }
 
-    /// Returns the first moment from `start` on after which the broker has not throttled the connection.
+    /// Returns `start`, or the end of the broker's throttling of this connection if that is later.
     pub(crate) fn end_after(&self, start: Instant) -> Instant {
         self.0.lock().map_or(start, |until| until.max(start))
     }
@@ -50,8 +50,8 @@ impl Throttle {
     }
 }
 
-/// Returns the version from which the client has to wait, for the requests that producers and consumers repeat. In older ones, the
-/// broker has delayed the response instead.
+/// Returns the first version of a request in which the client, not the broker, waits out the throttle time (KIP-219).
+/// Covers only the requests that producers and consumers repeat.
 fn first_version(key: ApiKey) -> Option<i16> {
     Some(match key {
         ApiKey::Fetch => 8,

@@ -32,7 +32,8 @@ use crate::property::MAX_DURATION;
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
-/// How long a fetch waits while it leaves out a saturated partition, whose next fetch has to wait for it.
+/// How long a fetch waits while it omits a partition whose worker is busy, because that partition's next fetch has to
+/// wait for this one.
 const SHORT_WAIT: Duration = Duration::from_millis(50);
 /// How often to look for partitions whose fetches do not succeed.
 const STALL_CHECK: Duration = Duration::from_secs(1);
@@ -48,7 +49,7 @@ struct PartitionFetch {
     id: Uuid,
     partition: i32,
     position: i64,
-    /// The epoch of the record before the position.
+    /// The leader epoch of the record before the fetch position.
     leader_epoch: i32,
     position_version: u64,
     /// The position belongs to an earlier topic of the same name.
@@ -108,11 +109,11 @@ pub(crate) struct Fetcher {
     is_refreshing: bool,
     /// Grows only while metadata is unavailable too, so that it does not delay the change to a new leader.
     backoff: Backoff,
-    /// Batches that wait for room in the buffer before they are decompressed. Their partitions count as fetching.
+    /// Batches that wait for space in the buffer before they are decompressed. Their partitions count as fetching.
     undecoded: VecDeque<Undecoded>,
-    /// For decompressed batches.
+    /// Reusable buffers for decompressed batches.
     buffers: Buffers,
-    /// How often a partition has got records.
+    /// Counts how often any partition has got records, to order the partitions round-robin.
     turns: u64,
 }
 

@@ -49,7 +49,7 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Fetch {
     /// The broker waits for this many bytes before it responds (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// It waits no longer than this (`fetch.max.wait.ms`).
+    /// The longest time that the broker waits for `min_bytes` (`fetch.max.wait.ms`).
     pub max_wait: Duration,
     /// Largest response, in bytes (`fetch.max.bytes`).
     pub max_bytes: i32,

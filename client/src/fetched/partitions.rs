@@ -33,7 +33,7 @@ pub(crate) struct PartitionState {
     pub(crate) topic_id: Uuid,
     /// The offset to return to the application next.
     pub(crate) delivered: i64,
-    /// The epoch of the record before it; -1 if unknown.
+    /// Leader epoch of the record before `delivered`; -1 if unknown.
     pub(crate) delivered_epoch: i32,
     /// Offset and epoch up to which the application has processed records: everything before the one that it is working
     /// on.
@@ -45,9 +45,10 @@ pub(crate) struct PartitionState {
     /// The high watermark at the last fetch; the last stable offset if only committed records are read.
     pub(crate) end: Option<i64>,
     pub(crate) is_paused: bool,
-    /// A worker has enough of its records for now. Unlike a pause, this drops none that were fetched.
+    /// Whether fetching is suspended because a worker has enough of this partition's records. Unlike a pause, this
+    /// drops none that were fetched.
     pub(crate) is_saturated: bool,
-    /// Records are fetched and returned.
+    /// Whether the partition's records are fetched and returned.
     pub(crate) is_active: bool,
     /// The partition belongs to this consumer. While it is being revoked, it still does, but is no longer active.
     pub(crate) is_owned: bool,
@@ -55,13 +56,13 @@ pub(crate) struct PartitionState {
     pub(crate) position_version: u64,
     pub(crate) retry_at: Option<Instant>,
     pub(crate) is_fetching: bool,
-    /// When it last got records, as a number that grows. The partition that has waited longest comes first in a fetch.
+    /// When the partition last got records, as a logical time. The one that has waited longest comes first in a fetch.
     pub(crate) last_turn: u64,
     /// The last reported error, so that a lasting one is reported once.
     pub(crate) reported_error: Option<ErrorCode>,
-    /// Since when it is to be fetched, without a fetch that has succeeded.
+    /// Since when the partition has been due for a fetch without one succeeding.
     pub(crate) waiting_since: Option<Instant>,
-    /// The last error in that time.
+    /// The last error since `waiting_since`.
     pub(crate) last_error: Option<Error>,
 }
 
@@ -135,7 +136,7 @@ impl PartitionState {
 /// State shared by a consumer and its tasks.
 #[derive(Debug)]
 pub(crate) struct Shared {
-    /// Partitions never change their slot, because fetches refer to them by it.
+    /// The state of each partition. A partition never changes its index (slot), because fetches refer to it by that.
     pub(crate) partitions: Mutex<Vec<PartitionState>>,
     pub(crate) buffered: AtomicUsize,
     pub(crate) wake: Notify,
@@ -148,11 +149,11 @@ pub(crate) struct Shared {
 /// When the application last requested a record.
 #[derive(Debug)]
 pub(crate) struct PollActivity {
-    /// The last time it requested or got a record.
+    /// When the application last requested or got a record.
     pub(crate) last_poll: Instant,
-    /// It is waiting for a record.
+    /// Whether the application is waiting for a record.
     pub(crate) is_waiting: bool,
-    /// It exceeded `max.poll.interval.ms` and has not requested a record since.
+    /// Whether the application exceeded `max.poll.interval.ms` and has not requested a record since.
     pub(crate) is_overdue: bool,
 }
 
@@ -161,7 +162,7 @@ pub(crate) struct PollActivity {
 pub(crate) enum ConsumerEvent {
     Records(FetchedRecords),
     Failed(Error),
-    /// The last event.
+    /// The consumer has ended with this error. No event follows.
     Ended(Error),
 }
 
@@ -173,7 +174,7 @@ pub(crate) struct FetchedRecords {
     /// The epoch of the last batch, which may be a transaction marker.
     pub(crate) leader_epoch: i32,
     pub(crate) bytes: usize,
-    /// None of them is empty.
+    /// The fetched batches. None of them is empty.
     pub(crate) batches: VecDeque<ConsumerBatch>,
 }
 

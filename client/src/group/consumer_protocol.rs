@@ -23,8 +23,9 @@ use crate::fetched::partitions::ConsumerEvent;
 
 /// First version in which members choose their own id and may subscribe to a pattern.
 const VERSION: i16 = 1;
-/// Member epochs that mean leaving for good, and leaving for a restart.
+/// The member epoch with which a member leaves for good.
 const LEAVE: i32 = -1;
+/// The member epoch with which a static member leaves for a restart.
 const LEAVE_STATIC: i32 = -2;
 /// Heartbeat interval until the coordinator sets one.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);

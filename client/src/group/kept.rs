@@ -20,7 +20,7 @@ const CALL_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Asks a worker to start no more calls for these partitions.
 pub(crate) struct DrainRequest {
     pub(crate) partitions: Vec<TopicPartition>,
-    /// Gets those with calls that the group still has to wait for.
+    /// Receives those of the partitions that have calls which the group still has to wait for.
     pub(crate) busy: oneshot::Sender<PartitionSet>,
 }
 
@@ -56,7 +56,8 @@ impl Group {
         self.drain(&kept).await != kept
     }
 
-    /// Returns the partitions to keep among these.
+    /// Asks the worker to finish its calls for these partitions, and returns those whose calls take too long to revoke
+    /// them now.
     async fn drain(&self, partitions: &PartitionSet) -> PartitionSet {
         let Some(worker) = &self.settings.worker else { return PartitionSet::new() };
         if partitions.is_empty() || !self.settings.assignors.contains(&Assignor::CooperativeSticky) {

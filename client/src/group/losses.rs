@@ -11,9 +11,9 @@ use crate::fetched::partitions::PartitionState;
 /// The uncommitted records of a partition that was revoked or lost.
 #[derive(Debug)]
 pub(super) struct Loss {
-    /// The offset after them.
+    /// The offset after the uncommitted records.
     pub(super) end: i64,
-    /// The application had finished some of them.
+    /// Whether the application had processed some of the uncommitted records.
     has_processed: bool,
     at: Instant,
 }

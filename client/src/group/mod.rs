@@ -87,7 +87,7 @@ pub(crate) struct Group {
     losses: Mutex<BTreeMap<TopicPartition, Loss>>,
     /// Locked during a commit: in parallel, an older commit could overwrite a newer one.
     commit_lock: Arc<tokio::sync::Mutex<()>>,
-    /// Lasts until a heartbeat succeeds outside of a rebalance.
+    /// Tracks a lack of progress, which lasts until a heartbeat succeeds outside of a rebalance.
     pub(crate) stall: Stall,
     pub(crate) missing_topic: Stall,
     events: mpsc::UnboundedSender<ConsumerEvent>,

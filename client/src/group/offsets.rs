@@ -37,7 +37,7 @@ pub(crate) const LAST_VERSION_WITH_NAMES: i16 = 9;
 pub struct OffsetAndMetadata {
     /// The offset that the group reads next.
     pub offset: i64,
-    /// The epoch of the record before it, if known. It lets the next reader detect a truncated log.
+    /// The leader epoch of the record before this offset, if known. It lets the next reader detect a truncated log.
     pub leader_epoch: Option<i32>,
     /// Any text to store with the offset.
     pub metadata: String,

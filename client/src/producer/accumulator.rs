@@ -101,10 +101,10 @@ struct Queues(BTreeMap<String, TopicQueues>);
 
 #[derive(Debug)]
 struct TopicQueues {
-    /// A version of the client's metadata, and the number of partitions in it.
+    /// The topic's number of partitions, with the version of the metadata that it comes from.
     partitions: Option<(u64, i32)>,
     sticky: Sticky,
-    /// By partition. Only those that got a record have a queue.
+    /// The topic's queues, indexed by partition. Only partitions that got a record have one.
     queues: Vec<Option<Box<(NamedPartition, PartitionQueue)>>>,
 }
 
@@ -158,7 +158,7 @@ impl ProducerIdentity {
 }
 
 impl Accumulator {
-    /// Finished batches give their bytes back to `room`.
+    /// Creates empty queues. Finished batches return their bytes to `buffer_space`.
     pub(crate) fn new(settings: BatchSettings, room: Arc<Semaphore>, has_hooks: bool) -> Self {
         Self {
             settings,
@@ -188,7 +188,7 @@ impl Accumulator {
     }
 
     /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
-    /// ready batches. Unless this fails, the batch takes over the record's size from the buffer's room.
+    /// ready batches. Unless this fails, the batch takes over the record's size in the buffer.
     ///
     /// A record without a key goes to a partition that `is_suitable`, if there is one.
     /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
@@ -682,7 +682,7 @@ impl PartitionQueue {
         batch.is_closed && self.is_last_the_next()
     }
 
-    /// Returns whether no batch waits directly before the last one. Otherwise the sender comes back for that one.
+    /// Whether the last batch is the next to be sent, because no batch waits directly before it.
     fn is_last_the_next(&self) -> bool {
         self.batches.iter().nth_back(1).is_none_or(|before| before.state != State::Waiting)
     }

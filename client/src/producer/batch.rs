@@ -18,11 +18,11 @@ use crate::record::RecordRef;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// Accepts records, unless closed.
+    /// The batch waits to be sent, and accepts records unless it is closed.
     Waiting,
-    /// Sent, without a response yet.
+    /// The batch was sent, and has no response yet.
     InFlight,
-    /// Has a result. The queue removes it later.
+    /// The batch has a result. The queue removes it later.
     Done,
 }
 
@@ -31,10 +31,10 @@ pub(super) struct Batch {
     pub(super) number: u64,
     pub(super) state: State,
     pub(super) is_closed: bool,
-    /// It does not linger, but accepts records until it is sent.
+    /// Whether the batch is sent without lingering. It still accepts records until then.
     pub(super) is_urgent: bool,
     pub(super) created: Instant,
-    /// Empty while the sender seals it.
+    /// The batch's bytes. Empty while the sender compresses them.
     pub(super) contents: Contents,
     pub(super) records: u32,
     /// The size before compression.
@@ -52,14 +52,14 @@ pub(super) struct Batch {
     pub(super) flushed: Vec<oneshot::Sender<()>>,
 }
 
-/// What the end of a batch affects, apart from its records.
+/// The producer's accounting that a finished batch updates: buffer space, hooks and counts of failures.
 #[derive(Debug)]
 pub(super) struct Ledger {
     /// The free bytes of the producer's buffer.
     pub(super) room: Arc<Semaphore>,
     /// Batches that the hooks have not seen yet; `None` without hooks.
     pub(super) finished: Option<Vec<FinishedBatch>>,
-    /// `None` until `close_within` asks for them.
+    /// The records that fail while the producer closes. `None` until `close_within` asks for them.
     pub(super) failures: Option<Failures>,
     pub(super) losses: Losses,
 }
@@ -69,7 +69,7 @@ pub(super) struct Ledger {
 pub(super) struct Failures {
     pub(super) records: usize,
     pub(super) first: Option<Error>,
-    /// At least one of them may be in the log.
+    /// Whether at least one of the failed records may be in the log.
     pub(super) possibly_written: bool,
 }
 
@@ -110,7 +110,7 @@ impl Batch {
         encoder
     }
 
-    /// Adds a record that occupies `room` bytes of the producer's buffer.
+    /// Adds a record that occupies `buffered_bytes` bytes of the producer's buffer.
     #[inline]
     pub(super) fn push(&mut self, record: &RecordRef<'_>, timestamp: i64, room: usize) -> Delivery {
         let encoder = self.encoder();

@@ -32,7 +32,7 @@ pub struct Delivery {
     timestamp: i64,
 }
 
-/// A batch's duty to give its records a result. If it is dropped without one, they fail.
+/// The sending side of a batch's result, which all its records share. If it is dropped without a result, they fail.
 #[derive(Debug, Default)]
 pub(super) struct Promise(Arc<BatchReceipt>);
 
@@ -45,7 +45,7 @@ pub(super) enum BatchResult {
         log_append_time: i64,
     },
     Failed(Error),
-    /// Two batches have replaced it. The first has `at` records.
+    /// The batch was split into two. The first has `at` records.
     Split {
         at: u32,
         halves: [Arc<BatchReceipt>; 2],
@@ -55,7 +55,7 @@ pub(super) enum BatchResult {
 #[derive(Debug, Default)]
 pub(super) struct BatchReceipt {
     result: OnceLock<BatchResult>,
-    /// At most one for each record.
+    /// The wakers of the records' futures, at most one for each record.
     wakers: Mutex<Vec<Waker>>,
 }
 

@@ -13,7 +13,7 @@ use crate::buffers::Buffers;
 use crate::error::{Error, Kind, Result};
 use crate::record::RecordRef;
 
-/// The records of a batch, after room for its header.
+/// The records of a batch, after space for its header.
 #[derive(Debug)]
 pub(super) struct BatchEncoder {
     bytes: BytesMut,
@@ -24,7 +24,7 @@ pub(super) struct BatchEncoder {
 #[derive(Debug)]
 pub(super) enum Contents {
     Open(BatchEncoder),
-    /// Compressed, with a header.
+    /// The complete batch: compressed, with its header.
     Sealed(Bytes),
 }
 
@@ -39,7 +39,7 @@ impl BatchEncoder {
         self.bytes.len()
     }
 
-    /// Makes room for `size` more bytes. Doubles the buffer if that stays within `batch_bytes`.
+    /// Reserves capacity for `size` more bytes. Doubles the buffer if that stays within `batch_bytes`.
     pub(super) fn reserve(&mut self, size: usize, batch_bytes: usize, buffers: &mut Buffers) {
         let needed = self.bytes.len() + size;
         if needed > self.bytes.capacity() {

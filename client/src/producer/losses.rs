@@ -25,7 +25,8 @@ impl Losses {
         self.last_error = Some(error.clone());
     }
 
-    /// Take this before waiting. Of two calls that wait for the same batch, both then report its failure.
+    /// Returns the failures reported so far. Call it before waiting: of two calls that wait for the same batch, both
+    /// then report its failure.
     pub(super) fn reported(&self) -> LossCount {
         self.reported
     }

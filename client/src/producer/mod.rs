@@ -37,7 +37,8 @@ use sender::{ProducerShared, RequestSettings, Sender};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
 
-/// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
+/// Most unanswered produce requests with idempotence. Brokers remember the last five batches of a producer, so with
+/// more they could not recognise a retry.
 const MAX_IN_FLIGHT: usize = 5;
 const IDEMPOTENCE: &str = "enable.idempotence=true";
 
@@ -434,7 +435,7 @@ pub enum TryEnqueue {
 /// Why a record cannot be added without waiting.
 enum Obstacle {
     UnknownTopic,
-    /// With the error for a caller that cannot wait for newer metadata.
+    /// The metadata lacks the record's partition. Holds the error for a caller that cannot wait for newer metadata.
     UnknownPartition(Error),
     Full,
 }

@@ -137,9 +137,9 @@ pub(crate) struct Sender {
     pub(crate) shared: Arc<ProducerShared>,
     pub(crate) requests: RequestSettings,
     batch_settings: BatchSettings,
-    /// For compressed batches.
+    /// Reusable buffers for compressed batches.
     buffers: Buffers,
-    /// Only a transactional producer has one.
+    /// The state of transactions. Only a transactional producer has one.
     session: Option<Arc<Session>>,
     is_adding_partitions: bool,
     tasks: JoinSet<SenderEvent>,
@@ -224,7 +224,8 @@ impl Sender {
         self.shared.ended.send_replace(true);
     }
 
-    /// Batches also wait without a request of their own: for a connection, or behind other partitions.
+    /// Refreshes the metadata of topics with overdue batches, and warns of a long wait. Such batches may have no
+    /// request that could time out: they wait for a connection, or behind other partitions.
     fn check_late_batches(&mut self, now: Instant) {
         self.next_check = now + SILENT_BROKER;
         self.stale_topics.extend(self.shared.accumulator.lock().take_late_topics(now));

@@ -7,19 +7,19 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// For this long after records or an error, a receive looks for itself before it joins the line.
+/// For this long after records or an error, a receive asks the leaders itself before it queues behind other receives.
 const NEWS_TIME: Duration = Duration::from_secs(1);
 
-/// The lines that have receives, by their topics.
+/// The wait queues of concurrent receives, by their topics.
 #[derive(Debug, Default)]
 pub(super) struct Lines(Mutex<HashMap<Vec<String>, Weak<Line>>>);
 
 #[derive(Debug, Default)]
 pub(super) struct Line {
-    /// The first receive holds it.
+    /// The lock that the first waiting receive holds.
     pub(super) front: tokio::sync::Mutex<()>,
     last_news: Mutex<Option<Instant>>,
-    /// Is alive while the first receive has found nothing, and waits at all leaders.
+    /// Alive while the first receive has found nothing, and long-polls all leaders.
     waiting: Mutex<Weak<()>>,
 }
 

@@ -16,13 +16,14 @@ use uuid::Uuid;
 use crate::error::{Error, Kind, Result};
 
 const VERSION: u8 = 1;
-/// No receipt has a longer text.
+/// The maximum length of a receipt's text.
 const TEXT_BYTES: usize = 92;
 
 /// Names one delivery of a record. It is not a secret: settling needs the same rights as receiving.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Receipt {
-    /// The locks of two groups can look the same, so this keeps a receipt from finishing a record of another group.
+    /// A short hash of the group's id. The locks of two groups can look the same, so this keeps a receipt from
+    /// finishing a record of another group.
     pub(super) group_tag: [u8; 4],
     pub(super) topic_id: Uuid,
     pub(super) partition: i32,

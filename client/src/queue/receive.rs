@@ -78,9 +78,9 @@ struct Leader {
 struct Round {
     topics: Vec<Arc<Topic>>,
     received: Received,
-    /// Whether those records have failed often, so that no others may join them.
+    /// Whether the received records have failed so often that no others may be delivered with them.
     is_isolated: bool,
-    /// The first error, or the first that will not pass.
+    /// The first error, or the first one that a retry will not solve.
     failure: Option<Error>,
 }
 
@@ -140,7 +140,7 @@ impl Queue {
         self.run_rounds(wanted, &line, deadline, stop).await
     }
 
-    /// Takes what is there. Errors are left to the rounds that follow.
+    /// Locks the records that are available now, without waiting. Errors are left to later attempts.
     async fn take_now(&self, wanted: &Receive) -> Option<Received> {
         let topics = timeout(FILL_TIME, self.topics_by_name(&wanted.topics)).await.ok()?.ok()?;
         let mut round = Round { topics, ..Round::new(&self.group) };
@@ -199,7 +199,8 @@ impl Queue {
         }
     }
 
-    /// Takes what is there, or else waits for it. Ends at the first failure without records. Returns whether `stop` has completed.
+    /// Locks available records, or else waits for some. Ends at the first failure without records. Returns whether
+    /// `stop` has completed.
     async fn run_round(
         &self,
         wanted: &Receive,
@@ -356,7 +357,7 @@ impl Queue {
     }
 }
 
-/// Returns a number for a request, whose limits the broker checks.
+/// Converts a number for a request, saturating at `i32::MAX`. The broker checks its limits.
 fn number(value: impl TryInto<i32>) -> i32 {
     value.try_into().unwrap_or(i32::MAX)
 }

@@ -14,8 +14,9 @@ use super::receipt::{Receipt, tag};
 use crate::error::{Error, Kind, Result};
 use crate::record::ConsumerRecord;
 
-/// Largest batch after decompression, and the most headers of all its records.
+/// Largest size of a batch after decompression.
 const BATCH_BYTES: usize = 64 << 20;
+/// Most headers in all records of one batch.
 const BATCH_HEADERS: usize = 1_000_000;
 
 /// The records that [`Queue::receive`](super::Queue::receive) has locked.
@@ -23,7 +24,7 @@ const BATCH_HEADERS: usize = 1_000_000;
 pub struct Received {
     group_tag: [u8; 4],
     pub(super) lock: Duration,
-    /// Each with the name of its topic.
+    /// The received partitions, each with the name of its topic.
     partitions: Vec<(Arc<str>, ReceivedPartition)>,
 }
 
@@ -67,7 +68,7 @@ impl Received {
         self.lock
     }
 
-    /// Returns the size of their batches, as they are stored.
+    /// Returns the size of the records' batches, as they are stored.
     pub fn bytes(&self) -> usize {
         self.partitions.iter().map(|(_, partition)| partition.records.len()).sum()
     }
@@ -87,7 +88,7 @@ impl Received {
         self.attempts().map(|(receipt, _)| receipt)
     }
 
-    /// Returns the same receipts, each with the number of its record's attempt.
+    /// Returns the receipts of all records, each with the number of its record's delivery attempt.
     pub fn attempts(&self) -> impl Iterator<Item = (Receipt, i32)> {
         self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition))
     }
@@ -134,7 +135,7 @@ struct Batches {
     left: Bytes,
     /// The offset after the batch that is open.
     open_until: i64,
-    /// Its locked records, by offset.
+    /// The locked records of the current batch, by offset.
     open: std::result::Result<HashMap<i64, ConsumerRecord>, RecordsError>,
 }
 

@@ -97,7 +97,7 @@ impl Settlement {
 
 /// A record on its way to its leader.
 struct Routed {
-    /// Its position among the caller's records.
+    /// The record's position among the caller's records.
     at: usize,
     topic: Arc<Topic>,
     record: RecordToSettle,

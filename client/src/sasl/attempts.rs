@@ -2,7 +2,7 @@
 
 use super::{Mechanism, Sasl, ScramMechanism};
 
-/// The order in which a password is tried.
+/// The order in which the SASL mechanisms for a password are tried.
 const FOR_PASSWORDS: [Mechanism; 3] =
     [Mechanism::Scram(ScramMechanism::Sha512), Mechanism::Scram(ScramMechanism::Sha256), Mechanism::Plain];
 
@@ -11,7 +11,7 @@ pub(crate) struct Attempts<'a> {
     sasl: &'a Sasl,
     is_encrypted: bool,
     tried: Vec<Mechanism>,
-    /// The broker's list, once it is known.
+    /// The mechanisms that the broker offers, once they are known.
     offered: Option<Vec<String>>,
     /// What the broker said to a user and a password or a token.
     rejected: Option<String>,

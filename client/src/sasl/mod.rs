@@ -80,7 +80,7 @@ pub struct Sasl {
     memory: Arc<Memory>,
 }
 
-/// What connections of a client remember for each other.
+/// The login state that the connections of a client share.
 #[derive(Default)]
 struct Memory {
     keys: scram::KeyCache,
@@ -99,7 +99,7 @@ enum Secret {
     Token(Arc<dyn Fn() -> TokenFuture + Send + Sync>),
 }
 
-/// Shows no secret.
+/// Prints the settings without any secret.
 impl Debug for Sasl {
     fn fmt(&self, to: &mut Formatter<'_>) -> std::fmt::Result {
         let Self { is_enabled, mechanism, user, secret: _, memory: _ } = self;
@@ -222,7 +222,7 @@ impl Sasl {
         &self.user
     }
 
-    /// Finds what is missing at the start, and not at each connection.
+    /// Checks at the start that the settings for a login are complete, so that this does not fail at each connection.
     pub(crate) fn check(&self) -> Result<()> {
         let wrong = |why: &str| Err(Error::new(Kind::Config, why));
         match (&self.secret, self.mechanism) {

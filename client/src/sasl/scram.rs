@@ -13,8 +13,9 @@ const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=1_000_000;
 const NONCE_BYTES: usize = 24;
 /// Keys that are remembered. A client has one password, and a broker one salt for it, until either changes.
 const MAX_KEYS: usize = 8;
-/// The header "no channel binding, no other name", and its form in the last message.
+/// SCRAM's GS2 header for no channel binding and no authorization identity.
 const HEADER: &str = "n,,";
+/// [`HEADER`] in base64, as the client's last message repeats it.
 const HEADER_BASE64: &str = "biws";
 
 /// Fills a slice with random bytes.
@@ -32,7 +33,7 @@ pub enum ScramMechanism {
 }
 
 impl ScramMechanism {
-    /// Both of them.
+    /// Both SCRAM mechanisms.
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
     /// Returns the name that Kafka uses.

@@ -20,8 +20,9 @@ use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
 use crate::stall::Stall;
 
-/// The member epochs that mean joining and leaving.
+/// The member epoch with which a member joins.
 const JOIN: i32 = 0;
+/// The member epoch with which a member leaves.
 const LEAVE: i32 = -1;
 /// Time limit of a heartbeat, and their interval until the coordinator sets one.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);

@@ -37,15 +37,15 @@ use crate::property::MAX_DURATION;
 use crate::record::ConsumerRecord;
 use crate::stall::Stall;
 
-/// How long a fetch waits while another leader needs its part of the limit.
+/// The longest wait of a fetch while several leaders share the poll's record limit, and the longest sleep of a poll.
 const TURN: Duration = Duration::from_millis(50);
 /// How long a partition is left out after an error that will not pass by itself.
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
-/// An error that lasts occurs again within this time.
+/// A lasting error occurs again within this time, so an older one counts as resolved.
 const RETRY_TIME: Duration = Duration::from_secs(4);
 /// Time limit for a refresh of the metadata. The next one asks another broker.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
-/// How much longer than a fetch may wait `close` waits for brokers, once all acknowledgements are answered.
+/// How long `close` waits for brokers beyond a fetch's maximum wait, once all acknowledgements are answered.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
@@ -58,7 +58,7 @@ pub struct ShareRecord {
     /// The broker that has the lock.
     node: i32,
     partition: PartitionId,
-    /// The application may change the offset in `record`.
+    /// The locked offset. It is kept separately, because the application may change the one in `record`.
     offset: i64,
 }
 
@@ -102,7 +102,7 @@ pub struct ShareConsumer {
     last_turn: i32,
     /// When records last arrived.
     last_arrival: Option<Instant>,
-    /// At most one for each session, and a refresh.
+    /// The requests in flight: at most one for each session, and a metadata refresh.
     requests: JoinSet<EndedRequest>,
     /// Records that are locked and were not returned yet. No fetch begins while there are some.
     buffered: VecDeque<ShareRecord>,
@@ -454,7 +454,8 @@ impl ShareConsumer {
         });
     }
 
-    /// Asks the leaders for records. With [`AcquireMode::RecordLimit`] they divide the limit, and take turns if it is small.
+    /// Asks the leaders for records. With [`AcquireMode::RecordLimit`] they divide the limit, and are asked round-robin
+    /// if it is small.
     fn start_fetches(&mut self, limit: usize, deadline: Instant, now: Instant) {
         self.paused.retain(|_, until| now < *until);
         self.sessions.retain(|node, session| {

@@ -28,12 +28,13 @@ use crate::cluster::Client;
 use crate::connection::Connection;
 use crate::error::{Error, Kind, Result};
 
-/// The epochs that open and end a session.
+/// The session epoch that opens a share session.
 const OPEN: i32 = 0;
+/// The session epoch that ends a share session.
 const END: i32 = -1;
 /// The first version with renewals.
 const RENEW_VERSION: i16 = 2;
-/// How late a response may be before the other leaders get its part of the limit.
+/// How late a broker's response may be before the other leaders get its share of the poll's record limit.
 const OVERDUE: Duration = Duration::from_secs(2);
 /// The shortest time from one fetch without records to the next. Apache Kafka does not wait while it loads a queue.
 const EMPTY_FETCH_INTERVAL: Duration = Duration::from_millis(10);
@@ -48,7 +49,7 @@ pub(super) struct ShareSession {
     epoch: i32,
     /// The partitions that the broker has in this session.
     partitions: BTreeSet<PartitionId>,
-    /// The records that wait for the application's last word.
+    /// The locked records that wait for the application's acknowledgement.
     locks: BTreeMap<(PartitionId, i64), Lock>,
     unsent: BTreeMap<PartitionId, Acknowledgements>,
     in_flight: Option<InFlightRequest>,
@@ -60,14 +61,14 @@ pub(super) struct ShareSession {
 #[derive(Clone, Copy, Debug)]
 struct Lock {
     delivery_count: u16,
-    /// Counted from the arrival of the response, so the broker's lock has ended by then.
+    /// When the lock ends. It is counted from the arrival of the response, so the broker's lock has ended by then.
     end: Instant,
 }
 
 #[derive(Debug)]
 struct InFlightRequest {
     acknowledgements: BTreeMap<PartitionId, Acknowledgements>,
-    /// The number of records that it asks for.
+    /// The number of records that the request asks for.
     records: usize,
     sent_at: Instant,
     wait: Duration,
@@ -140,7 +141,7 @@ impl ShareSession {
         (lock.delivery_count == record.delivery_count && now < lock.end).then_some(lock.end)
     }
 
-    /// Keeps the memory bounded if the application ignores records.
+    /// Forgets expired locks, so that memory stays bounded if the application ignores records.
     pub(super) fn forget_ended_locks(&mut self, now: Instant) {
         if !self.is_busy() {
             self.locks.retain(|_, lock| now < lock.end);

@@ -68,7 +68,7 @@ struct LockedRecord {
     delivery: ShareRecord,
     renewal_interval: Duration,
     renewed_at: Instant,
-    /// When its call has started.
+    /// When the call for this record started.
     started: Option<Instant>,
 }
 
@@ -264,8 +264,8 @@ impl ShareWorker {
     }
 }
 
-/// Sends acknowledgements, and asks for `room` records. Returns all that have arrived, even if they are more, because their
-/// locks run. No record is lost if the future is dropped.
+/// Sends acknowledgements, and asks for `max_records` records. Returns all that have arrived, even if they are more,
+/// because their locks run. No record is lost if the future is dropped.
 async fn exchange(consumer: &mut ShareConsumer, room: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
     if room > 0 {
         return consumer.poll(room, wait).await;

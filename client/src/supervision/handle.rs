@@ -35,11 +35,11 @@ pub struct WorkerStatus {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RunningCall {
-    /// The partition of its record.
+    /// The partition of the call's record.
     pub partition: TopicPartition,
-    /// The offset of its record.
+    /// The offset of the call's record.
     pub offset: i64,
-    /// How long it has run. In a consumer group, that includes the earlier attempts.
+    /// How long the call has run. In a consumer group, that includes the earlier attempts.
     pub duration: Duration,
 }
 

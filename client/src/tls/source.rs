@@ -23,7 +23,7 @@ impl Source {
     }
 }
 
-/// The text may be a private key.
+/// Names the source without showing its text, which may be a private key.
 impl Display for Source {
     fn fmt(&self, to: &mut Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -9,7 +9,7 @@ use std::fmt;
 
 use crate::record::ConsumerRecord;
 
-/// A record whose value is not of the wanted type. Its message names the place and the reason.
+/// A record whose value is not of the wanted type. Its message names the record and the reason.
 #[derive(Clone, thiserror::Error)]
 #[error("cannot decode offset {} of {}-{} as {type_name}: {reason}", record.offset, record.topic, record.partition)]
 pub struct DecodeError {
@@ -23,7 +23,7 @@ impl DecodeError {
         Self { record: Box::new(record.clone()), type_name: std::any::type_name::<T>(), reason: reason.to_string() }
     }
 
-    /// Returns the record, with its place and its bytes.
+    /// Returns the record that could not be decoded.
     pub fn record(&self) -> &ConsumerRecord {
         &self.record
     }

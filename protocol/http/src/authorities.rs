@@ -22,12 +22,12 @@ struct Source {
 }
 
 impl Authorities {
-    /// Takes those of `ssl.truststore`. The client calls `read` again from time to time, on a thread that may block.
+    /// Trusts the CAs of `ssl.truststore`. The client calls `read` again from time to time, on a thread that may block.
     pub fn new(read: impl Fn() -> Certificates + Send + Sync + 'static) -> Self {
         Self(Some(Source { setting: "ssl.truststore", read: Arc::new(read) }))
     }
 
-    /// Takes those of a file, or of `ca.crt` in a directory. `setting` is where the path comes from.
+    /// Trusts the CAs of a file, or of `ca.crt` in a directory. `setting` is where the path comes from.
     pub fn of_file(setting: &'static str, path: PathBuf) -> Self {
         let read = move || {
             let path = if path.is_dir() { path.join("ca.crt") } else { path.clone() };

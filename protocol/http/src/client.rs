@@ -29,7 +29,7 @@ use crate::user_agent::PROGRAM;
 
 /// An HTTP/1.1 client.
 pub struct HttpClient {
-    /// Is missing if the caller opens the connections.
+    /// Opens the connections. `None` if the caller opens them.
     connector: Option<Arc<Connector>>,
     pool: Client<PoolConnector, Full<Bytes>>,
 }
@@ -53,7 +53,7 @@ impl HttpClient {
         Self::with_connector(Connector::new(Arc::new(SystemNetwork), None, proxy, authorities))
     }
 
-    /// Without a guard, requests may go anywhere.
+    /// Returns a client whose destinations `guard` checks. Without a guard, requests may go anywhere.
     pub fn new(network: Arc<dyn Network>, guard: Option<Arc<dyn AddressCheck>>, authorities: Authorities) -> Self {
         Self::with_connector(Connector::new(network, guard, Proxy::default(), authorities))
     }

@@ -36,13 +36,13 @@ pub enum RequestError {
     /// The guard does not allow the destination.
     #[error("{0}")]
     Forbidden(String),
-    /// The server has not got the request.
+    /// No connection could be opened, so the server has not got the request.
     #[error("{0}")]
     Unconnected(String),
-    /// The server may have got the request.
+    /// The connection broke. The server may have got the request.
     #[error("cannot read the answer: {0}")]
     Broken(String),
-    /// The server may have got the request.
+    /// The request timed out. The server may have got it.
     #[error("no answer in time")]
     TimedOut,
 }
@@ -235,7 +235,7 @@ impl tower_service::Service<Uri> for PoolConnector {
     }
 }
 
-/// Whether a connection has carried an answer.
+/// Whether a connection has delivered a response, and so is being reused.
 #[derive(Clone, Default)]
 pub(crate) struct HasAnswered(pub(crate) Arc<AtomicBool>);
 

@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
-/// How long an outgoing HTTP connection may take to open, and how many addresses of a name it tries.
+/// How long an outgoing HTTP connection may take to open.
 pub(crate) const OUTGOING_CONNECT_TIME: Duration = Duration::from_secs(10);
+/// How many addresses of a host name a connection tries.
 pub(crate) const OUTGOING_ADDRESSES: usize = 4;
-/// The part of that time for a tunnel. Callers wait longer, so that their errors name a silent proxy.
+/// Time limit for opening a tunnel through a proxy. Callers wait longer, so that their errors name an unresponsive
+/// proxy.
 pub(crate) const PROXY_TIME: Duration = Duration::from_secs(7);
-/// Idle connections that are kept to one host, and for how long.
+/// How many idle connections to one host are kept.
 pub(crate) const OUTGOING_IDLE_CONNECTIONS: usize = 256;
+/// How long an idle connection is kept.
 pub(crate) const OUTGOING_IDLE_TIME: Duration = Duration::from_secs(30);
-/// The buffer of such a connection, which the head of an answer has to fit into.
+/// The buffer size of an outgoing connection, which the head of a response has to fit into.
 pub(crate) const OUTGOING_BUFFER_BYTES: usize = 64 * 1024;
 /// Most header lines of an answer.
 pub(crate) const OUTGOING_HEADERS: usize = 500;

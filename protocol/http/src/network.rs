@@ -38,7 +38,8 @@ impl Network for SystemNetwork {
         })
     }
 
-    /// A socket binds only to an address of this host. Any other error, such as a lack of files, proves nothing.
+    /// Whether a socket can bind to the address, which shows that it belongs to this host. Other errors, such as a lack
+    /// of descriptors, count as local.
     fn is_local(&self, address: IpAddr) -> bool {
         !UdpSocket::bind((address, 0)).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
     }

@@ -17,7 +17,7 @@ use crate::network::Socket;
 use crate::server_url::{ServerUrl, UrlLogin};
 use crate::user_agent::PROGRAM;
 
-/// The way to servers with `https`. The default is no proxy.
+/// The proxy for `https` requests, with its exceptions. The default is no proxy.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Proxy(Option<Arc<Routes>>);
 
@@ -39,7 +39,7 @@ struct Exception {
 enum Hosts {
     All,
     Network(IpNet),
-    /// This name, and all below it.
+    /// This domain and all its subdomains.
     Domain(String),
 }
 
@@ -62,7 +62,7 @@ impl Proxy {
         Self(Some(Arc::new(Routes { server, exceptions: entries.map(Exception::parse).collect() })))
     }
 
-    /// Returns the proxy for a host in lower case, unless the way is direct.
+    /// Returns the proxy for a host in lower case, or `None` if requests to it bypass the proxy.
     pub(crate) fn server_for(&self, host: &str, port: u16) -> Option<&Result<ServerUrl, String>> {
         let routes = self.0.as_ref()?;
         let is_direct = is_local(host) || routes.exceptions.iter().any(|exception| exception.covers(host, port));
@@ -142,7 +142,7 @@ pub(crate) async fn tunnel(
     Ok(Box::new(TokioIo::new(tunnel)))
 }
 
-/// The error does not quote the URL, which may have a password.
+/// Parses the URL of a proxy. The error does not quote it, because it may have a password.
 fn parse(setting: &str, url: &str) -> Result<ServerUrl, String> {
     let url = url.trim();
     let parsed = if url.contains("://") { ServerUrl::parse(url) } else { ServerUrl::parse(&format!("http://{url}")) };
@@ -151,7 +151,7 @@ fn parse(setting: &str, url: &str) -> Result<ServerUrl, String> {
     })
 }
 
-/// As in curl, the name in lower case comes first.
+/// Reads an environment variable. As in curl, its name in lower case takes precedence.
 fn variable(name: &str) -> Option<String> {
     let read = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
     read(&name.to_ascii_lowercase()).or_else(|| read(name))

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 #[derive(Clone, PartialEq, Eq)]
 pub struct ServerUrl {
     pub is_https: bool,
-    /// In lower case. An IPv6 address has its brackets.
+    /// The host in lower case. An IPv6 address has its brackets.
     pub host: String,
     port: Option<u16>,
     /// What goes before each route, without a slash at its end.
@@ -25,7 +25,7 @@ pub struct UrlLogin {
 }
 
 impl ServerUrl {
-    /// Returns nothing for any other text. A password may have `@` and `/` as they are.
+    /// Parses an `http` or `https` URL, or returns `None`. A password may contain `@` and `/` without escaping.
     pub fn parse(text: &str) -> Option<Self> {
         let (scheme, rest) = text.split_once("://")?;
         let is_https = scheme.eq_ignore_ascii_case("https");

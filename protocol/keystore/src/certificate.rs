@@ -55,7 +55,7 @@ impl Certificate {
         fields.version() == Version::V1 && fields.extensions().is_none()
     }
 
-    /// Whether its owner may issue others. Version 1 cannot say so: there, every root counts, as in Java and OpenSSL.
+    /// Whether this is a CA's certificate. Version 1 cannot say so: there, every root counts, as in Java and OpenSSL.
     pub(crate) fn is_authority(&self) -> bool {
         match self.0.tbs_certificate().get_extension::<BasicConstraints>() {
             Ok(Some((_, constraints))) => constraints.ca,
@@ -63,7 +63,7 @@ impl Certificate {
         }
     }
 
-    /// Returns the first and the last moment at which it is valid.
+    /// Returns the first and the last moment at which the certificate is valid.
     pub(crate) fn validity(&self) -> (UnixTime, UnixTime) {
         let validity = self.0.tbs_certificate().validity();
         let first = UnixTime::since_unix_epoch(validity.not_before.to_unix_duration());
@@ -75,7 +75,7 @@ impl Certificate {
         self.0.tbs_certificate().subject_public_key_info().subject_public_key.raw_bytes()
     }
 
-    /// Says why its key is too short, if it is.
+    /// Says why the certificate's key is too short, if it is.
     pub(crate) fn weak_key(&self) -> Option<String> {
         if self.0.tbs_certificate().subject_public_key_info().algorithm.oid != RSA {
             return None;
@@ -91,7 +91,7 @@ impl Certificate {
         Some(format!("has an RSA key of {bits} bits, which can be broken: {advice}"))
     }
 
-    /// Says why its signature proves nothing, if that is so.
+    /// Says why the certificate's signature could be forged, if that is so.
     pub(crate) fn weak_signature(&self) -> Option<String> {
         let (_, hash) = FORGEABLE.iter().find(|(id, _)| *id == self.0.signature_algorithm().oid)?;
         Some(format!("is signed with {hash}, which can be forged: have it signed again with SHA-256"))

@@ -20,7 +20,8 @@ pub(crate) fn with_public_key(key: PrivateKeyDer<'static>, chain: &[CertificateD
     }
 }
 
-/// Returns nothing if the key is complete, or of another kind.
+/// Adds the certificate's public key to an elliptic-curve private key. Returns `None` if the key has one, or is of
+/// another kind.
 fn completed(key: &[u8], certificate: &[u8]) -> Option<Vec<u8>> {
     let outer = PrivateKeyInfoRef::from_der(key).ok().filter(|key| key.algorithm.oid == ELLIPTIC)?;
     let inner = EcPrivateKey::from_der(outer.private_key.as_bytes()).ok().filter(|key| key.public_key.is_none())?;

@@ -7,7 +7,7 @@ use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use crate::error::DecryptError;
 use crate::pkcs12::Pkcs12;
 
-/// Rounds of PBKDF2 that take some seconds. Tools write 2,048 to 600,000.
+/// The most PBKDF2 iterations that are accepted, which take some seconds. Tools write 2,048 to 600,000.
 const MOST_ROUNDS: u32 = 10_000_000;
 
 /// Decrypts an `EncryptedPrivateKeyInfo`.

@@ -3,9 +3,9 @@
 /// Why a key or a key store cannot be decrypted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum DecryptError {
-    /// It ends too early, or is something else.
+    /// The input is truncated, or in another format.
     Damaged,
-    /// An algorithm such as RC4, or DES with MD5.
+    /// The encryption algorithm is unsupported, such as RC4, or DES with MD5.
     Algorithm,
     /// Deriving the key from the password would take too long.
     Rounds,

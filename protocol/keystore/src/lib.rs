@@ -115,7 +115,7 @@ impl KeyStore {
         Some(key)
     }
 
-    /// Whether it is one certificate or key in DER, or PEM.
+    /// Whether the content is PEM, or one certificate or key in DER.
     fn is_der_or_pem(&self) -> bool {
         Certificate::read(&self.0).is_some()
             || self.der_key().is_some()

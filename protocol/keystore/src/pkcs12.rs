@@ -47,7 +47,7 @@ impl Pkcs12 {
         self.0.keys.first().map(|entry| PrivatePkcs8KeyDer::from(entry.key.as_der().to_vec()).into())
     }
 
-    /// Returns the certificate of that key, followed by those that issued it.
+    /// Returns the certificate of the first private key, followed by those that issued it.
     pub(crate) fn chain(&self) -> Vec<CertificateDer<'static>> {
         let Pkcs12Archive { keys, certs, .. } = &self.0;
         let id = keys.first().and_then(|key| key.local_key_id.as_ref()).map(|id| &id.0);

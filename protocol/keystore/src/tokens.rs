@@ -11,15 +11,15 @@ use serde_json::{Map, Value};
 
 /// Largest token: Kafka's default for `sasl.server.max.receive.size`.
 pub const TOKEN_BYTES: usize = 512 * 1024;
-/// Size of a set of keys, and the number of keys in it.
+/// Maximum size of a JWKS document.
 pub const KEY_SET_BYTES: usize = 1 << 20;
-/// See [`KEY_SET_BYTES`].
+/// Maximum number of keys in a JWKS document.
 pub const KEYS: usize = 100;
 const SHORTEST_RSA_BITS: usize = 2048;
 /// How much of a stranger's text an error repeats.
 const SHOWN_LETTERS: usize = 100;
 
-/// Tokens should have no padding, but some providers write it.
+/// URL-safe base64 with optional padding. Tokens should have none, but some providers write it.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &URL_SAFE,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
@@ -41,14 +41,14 @@ pub struct SignedToken<'a> {
 struct Header {
     alg: String,
     kid: Option<String>,
-    /// Extensions that have to be understood. None are.
+    /// The token's critical extensions, which a reader has to understand. We support none.
     crit: Option<IgnoredAny>,
 }
 
 #[derive(Clone, Copy)]
 enum Algorithm {
     Rsa(&'static RsaParameters),
-    /// With the name of its curve.
+    /// An elliptic-curve algorithm, with the name of its curve.
     Curve(&'static str, &'static dyn VerificationAlgorithm),
 }
 
@@ -59,7 +59,7 @@ pub struct KeySet(Vec<Key>);
 #[derive(Debug)]
 struct Key {
     id: Option<String>,
-    /// The only algorithm for it, if the provider names one.
+    /// The only algorithm that this key may be used with, if the provider names one.
     algorithm: Option<String>,
     public: PublicKey,
 }
@@ -138,7 +138,7 @@ impl<'a> SignedToken<'a> {
         Err(reason)
     }
 
-    /// Returns nothing if the key is not for the algorithm, which the token has chosen.
+    /// Verifies the token's signature with one key. Returns `None` if the key is not for the token's algorithm.
     fn is_signed_by(&self, key: &Key) -> Option<Result<(), String>> {
         if key.algorithm.as_ref().is_some_and(|only| *only != self.header.alg) {
             return None;
@@ -251,7 +251,7 @@ impl Jwk {
     }
 }
 
-/// Some providers write keys in the usual alphabet of Base64, and not in that for URLs.
+/// Decodes a base64 field of a key. Some providers use the standard alphabet instead of the URL-safe one.
 fn decoded(field: &Option<String>) -> Option<Vec<u8>> {
     BASE64.decode(field.as_ref()?.trim_end_matches('=').replace('+', "-").replace('/', "_")).ok()
 }

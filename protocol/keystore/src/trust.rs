@@ -18,9 +18,9 @@ use crate::version1::{Upgraded, readable};
 /// The certificates of a trust store, and those that its CAs revoked.
 #[derive(Debug)]
 pub struct Trust {
-    /// All that the trust store contains. The owner of each is trusted as itself.
+    /// All certificates of the trust store. The owner of each is trusted as itself.
     given: Vec<CertificateDer<'static>>,
-    /// Those that may issue others, and the CAs of the system if they count.
+    /// The trust store's CA certificates, and the CAs of the system if those are trusted.
     roots: RootCertStore,
     has_system: bool,
     revoked: Vec<CertRevocationList<'static>>,
@@ -30,9 +30,9 @@ pub struct Trust {
 /// What a certificate has to be for, if it names its purposes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Purpose {
-    /// For servers.
+    /// The certificate has to allow server authentication.
     Server,
-    /// For clients or for servers: public CAs are ending certificates for clients.
+    /// The certificate may be for clients or for servers, because public CAs are phasing out client certificates.
     Any,
 }
 
@@ -72,7 +72,7 @@ impl Trust {
         Some(Self { revoked, ..self })
     }
 
-    /// Whether it trusts nobody.
+    /// Whether no certificate is trusted.
     pub fn is_empty(&self) -> bool {
         self.given.is_empty() && self.roots.is_empty()
     }
@@ -137,7 +137,7 @@ impl Trust {
         verify_tls13_signature(message, &readable(certificate), signature, &self.algorithms)
     }
 
-    /// Returns the signatures that these two verify.
+    /// Returns the signature schemes that the TLS handshake checks support.
     pub fn schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
     }

@@ -16,7 +16,7 @@ const VERSION_3: [u8; 5] = [0xa0, 3, 2, 1, 2];
 #[derive(Debug)]
 pub(crate) struct Upgraded {
     pub(crate) certificate: CertificateDer<'static>,
-    /// The signed part as it is in `certificate`, and as its issuer signed it.
+    /// The signed part of the certificate with the added version field, as `webpki` sees it.
     shown: Vec<u8>,
     signed: Vec<u8>,
 }
@@ -27,7 +27,7 @@ pub(crate) fn readable<'a>(certificate: &'a CertificateDer<'_>) -> CertificateDe
 }
 
 impl Upgraded {
-    /// Returns nothing for other versions.
+    /// Rewrites a certificate of version 1 as version 3. Returns `None` for other versions.
     pub(crate) fn new(encoded: &[u8]) -> Option<Self> {
         let [signed, algorithm, signature] = Vec::<AnyRef<'_>>::from_der(encoded).ok()?.try_into().ok()?;
         if signed.value().starts_with(&VERSION_3) || !Certificate::read(encoded)?.is_version_1() {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 #[derive(Deserialize)]
 struct Question {
     schema: String,
-    /// Name and text.
+    /// The name and the text of each referenced schema.
     references: Vec<(String, String)>,
     /// The name of the message, its payload in base64, and its JSON.
     records: Vec<(String, String, String)>,

@@ -15,9 +15,9 @@ pub enum Policy {
 /// The part that the new schema plays in a comparison. Advice is always about the new schema, since the old one cannot change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It reads what the old one wrote: backward compatibility.
+    /// The new schema reads what the old one wrote: backward compatibility.
     Reader,
-    /// The old one reads what it writes: forward compatibility.
+    /// The old schema reads what the new one writes: forward compatibility.
     Writer,
 }
 
@@ -38,7 +38,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// The work that is left to the comparisons of one registration.
+/// The remaining budget of work for the comparisons of one registration.
 #[derive(Debug)]
 pub struct Steps(u64);
 

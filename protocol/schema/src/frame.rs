@@ -42,7 +42,7 @@ impl Part {
         }
     }
 
-    /// The last header of this name counts.
+    /// Returns the name of the record header that holds this part's schema id. The last header of that name counts.
     pub fn header(self) -> &'static str {
         match self {
             Part::Key => "__key_schema_id",
@@ -51,7 +51,8 @@ impl Part {
     }
 }
 
-/// The id, and what [`crate::Schema::decode`] takes. `header` is the value of the record's last [`Part::header`].
+/// Splits a key or value into its schema id and the payload for [`crate::Schema::decode`]. `header` is the value of the
+/// record's last [`Part::header`].
 pub fn split<'a>(bytes: &'a [u8], header: Option<&[u8]>) -> Result<(SchemaId, Cow<'a, [u8]>), RecordError> {
     let Some(header) = header else {
         let (id, payload) = read_id(bytes, "it")?;
@@ -63,7 +64,7 @@ pub fn split<'a>(bytes: &'a [u8], header: Option<&[u8]>) -> Result<(SchemaId, Co
     })
 }
 
-/// What goes before the output of [`crate::Schema::encode`].
+/// Returns the magic byte and the schema id that go before the output of [`crate::Schema::encode`].
 pub fn prefix(id: i32) -> [u8; 5] {
     let [a, b, c, d] = id.to_be_bytes();
     [0, a, b, c, d]

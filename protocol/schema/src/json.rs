@@ -19,16 +19,17 @@ pub(crate) struct Json {
 pub(crate) enum Value {
     Null,
     Bool(bool),
-    /// As it was written.
+    /// A number, spelt as it was written.
     Number(String),
     String(String),
     Array(Vec<Json>),
-    /// In the order of the text. No key is there twice.
+    /// An object's members, in the order of the text. No key occurs twice.
     Object(Vec<(String, Json)>),
 }
 
 impl Json {
-    /// Skips a byte-order mark, and `//` and `/* */` comments. A key that is there twice has its last value at its first place.
+    /// Parses JSON. Skips a byte-order mark, and `//` and `/* */` comments. A duplicate key keeps its first position
+    /// and its last value.
     pub(crate) fn parse(text: &str) -> Result<Json, SchemaError> {
         let mut parser = JsonParser { text, position: text.len() - text.trim_start_matches('\u{feff}').len() };
         let json = parser.value(0)?;
@@ -66,7 +67,7 @@ impl Json {
         }
     }
 
-    /// Looks at each key in turn.
+    /// Returns the value of an object's key, by linear search.
     pub(crate) fn get(&self, key: &str) -> Option<&Json> {
         self.as_object()?.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
@@ -243,7 +244,7 @@ impl<'a> JsonParser<'a> {
         Ok(string)
     }
 
-    /// A number, `true`, `false` or `null`.
+    /// Parses a number, `true`, `false` or `null`.
     fn word(&mut self) -> Result<Value, SchemaError> {
         let word = self.rest().split(ends_word).next().unwrap_or_default();
         let value = match word {

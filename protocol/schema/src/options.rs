@@ -9,16 +9,17 @@ pub struct Source<'a> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checks {
-    /// For a new schema.
+    /// Checks everything, as a new schema needs.
     All,
-    /// For an imported or stored schema: syntax and references, but not names or defaults, which old schemas may break.
+    /// Checks syntax and references, but not names or defaults, which imported or stored schemas may break.
     Syntax,
 }
 
 /// How a schema is printed. A format that does not have a form prints `Stored`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// Equal for schemas that differ only in spaces, comments and spelling. Its text decides a schema's id and GUID.
+    /// The form that decides a schema's id and GUID. It is equal for schemas that differ only in spaces, comments and
+    /// spelling.
     Stored,
     /// Equal for schemas that differ only in spaces, comments, spelling, or an order that has no meaning.
     Normalized,
@@ -27,7 +28,7 @@ pub enum Form {
     Unordered,
     /// Protobuf: with a `message` block for the entry of a map that stands before a nested message. For clients that count blocks.
     WithEntries,
-    /// Avro: with the referenced types in it.
+    /// For Avro: the schema with its referenced types inlined.
     Resolved,
     /// Protobuf: the `FileDescriptorProto` in base64.
     Serialized,

@@ -6,7 +6,7 @@ use crate::{RecordError, limits};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outline {
     Boolean,
-    /// A number may stand in quotes.
+    /// An integer, which may be in quotes.
     Int,
     Long,
     /// A floating-point number, or one of `"NaN"`, `"Infinity"` and `"-Infinity"`.
@@ -16,14 +16,14 @@ pub enum Outline {
         precision: u32,
         scale: u32,
     },
-    /// Dates and times are text, as in RFC 3339.
+    /// A date. Dates and times are text, as in RFC 3339.
     Date,
     Time,
     Timestamp,
     LocalTimestamp,
     String,
     Uuid,
-    /// In base64.
+    /// Bytes, in base64.
     Bytes,
     /// A value whose type is open, contains itself, or lies too deep.
     Json,
@@ -46,12 +46,12 @@ pub enum Meaning {
     Time { digits: u32 },
     /// Units since 1970, without a time zone.
     LocalTimestamp { digits: u32 },
-    /// Text with an offset.
+    /// A timestamp as text, with a UTC offset.
     Timestamp,
 }
 
 impl Meaning {
-    /// Takes the name of a type in Kafka Connect.
+    /// Returns the meaning of a Kafka Connect logical type, by its name.
     pub fn of_connect_name(name: &str) -> Option<Self> {
         Some(match name {
             "io.debezium.data.VariableScaleDecimal" => Self::Decimal { scale: None },
@@ -81,7 +81,7 @@ impl Outline {
 
 /// Where the walk through a schema is, and what it may still spend.
 pub(crate) struct Walk {
-    /// The types around the present one, each by a number that only it has.
+    /// The ids of the types that enclose the current one, to detect recursion.
     path: Vec<usize>,
     levels: usize,
     types_left: usize,

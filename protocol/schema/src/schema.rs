@@ -32,7 +32,7 @@ impl Format {
         }
     }
 
-    /// In any letter case.
+    /// Finds a format by its `schemaType`, in any letter case.
     pub fn from_name(name: &str) -> Option<Format> {
         Format::ALL.into_iter().find(|format| format.name().eq_ignore_ascii_case(name.trim()))
     }
@@ -55,8 +55,8 @@ enum Parsed {
 }
 
 impl Schema {
-    /// `references` has all that the schema references, directly or not, each after those that it references itself.
-    /// Protobuf may also be a `FileDescriptorProto` in base64.
+    /// Parses a schema. `references` has all that the schema references, directly or not, each after those that it
+    /// references itself. Protobuf may also be a `FileDescriptorProto` in base64.
     pub fn parse(format: Format, text: &str, references: &[Source<'_>], checks: Checks) -> Result<Schema, SchemaError> {
         check_sizes(text, references)?;
         Ok(Schema(match format {
@@ -74,7 +74,7 @@ impl Schema {
         }
     }
 
-    /// The text parses again with the same references, and then prints the same.
+    /// Prints the schema in a form. The text parses again with the same references, and then prints the same.
     pub fn print(&self, form: Form) -> Result<String, SchemaError> {
         match &self.0 {
             Parsed::Avro(schema) => schema.print(form),
@@ -152,7 +152,8 @@ impl Schema {
         serde_json::from_slice(&json).map_err(|error| RecordError(error.to_string()))
     }
 
-    /// Finds out whether the record of a JSON Schema or the type is at fault, which `serde_json` does not tell.
+    /// Classifies an error in reading a JSON Schema record: whether the record or the Rust type is at fault, which
+    /// `serde_json` does not tell.
     fn blame<T: DeserializeOwned>(&self, payload: &[u8], error: RecordError) -> ReadError {
         if self.validate(payload).is_ok()
             && let Ok(json) = Json::parse(&String::from_utf8_lossy(payload))
@@ -265,7 +266,7 @@ impl Schema {
         }
     }
 
-    /// An estimate, for caches. Types that several schemas import are divided among them.
+    /// Estimates the schema's memory, for caches. Types that several schemas import are divided among them.
     pub fn memory_bytes(&self) -> usize {
         match &self.0 {
             Parsed::Avro(schema) => schema.memory_bytes(),

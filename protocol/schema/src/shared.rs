@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-/// Different types with the same key that are remembered, such as those of several versions of a file.
+/// How many different types with the same key are remembered, such as those of several versions of a file.
 const VARIANTS: usize = 8;
 
 /// The types of one kind that schemas use. It keeps none of them alive.

@@ -106,7 +106,7 @@ pub struct BatchHeader {
     pub base_offset: i64,
     /// The number of bytes after the length field.
     pub length: i32,
-    /// The term of the leader that appended it.
+    /// The term of the leader that appended the batch.
     pub leader_epoch: i32,
     /// CRC-32C of the bytes from the attributes on.
     pub crc: u32,
@@ -129,7 +129,7 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// The base sequence of a filler. No producer has it.
+    /// The base sequence that marks a filler: an empty batch that only takes up offsets. No producer has it.
     pub(super) const FILLER_SEQUENCE: i32 = -2;
 
     /// Returns the header of a batch without records and without a producer id.

@@ -68,7 +68,8 @@ impl BatchBuilder {
         marker.to_batch(timestamp)
     }
 
-    /// Builds a batch without records that takes so many offsets, at least one. Consumers skip it, as they do what compaction leaves.
+    /// Builds a batch without records that takes this number of offsets, at least one. Consumers skip it, as they do
+    /// what compaction leaves.
     pub fn empty(offsets: i32) -> BytesMut {
         Self::without_records(offsets, -1)
     }

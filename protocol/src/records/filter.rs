@@ -38,7 +38,7 @@ pub fn delete_horizon(batch: &Batch) -> Option<i64> {
 pub struct KeyedRecord<K> {
     /// The offset.
     pub offset: i64,
-    /// What has received the key, unless that is null.
+    /// The sink that has received the key, unless that is null.
     pub key: Option<K>,
     /// Whether the value is null.
     pub is_tombstone: bool,

@@ -29,7 +29,7 @@ const NULL: i64 = -1;
 pub(super) struct RecordHead {
     pub(super) timestamp_delta: i64,
     pub(super) offset_delta: i64,
-    /// As it is stored: negative for a null key.
+    /// The key's length as it is stored: negative for a null key.
     pub(super) key_length: i64,
 }
 

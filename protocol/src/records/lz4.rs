@@ -30,7 +30,8 @@ const CONTENT_CHECKSUM: u8 = 0x04;
 const STORED: u32 = 1 << 31;
 /// Largest decompressed size per compressed byte.
 const MAX_RATIO: usize = 255;
-/// Go's clients announce blocks of 4 MiB for every batch. The first attempt has room for this ratio, or for 64 KiB.
+/// The compression ratio for which the first attempt to decompress a block allocates, with at least 64 KiB. Go's
+/// clients announce blocks of 4 MiB for every batch.
 const USUAL_RATIO: usize = 16;
 const USUAL_BLOCK_BYTES: usize = 64 << 10;
 /// What Java, librdkafka and this module write: independent blocks of up to 64 KiB, without checksums and sizes.

@@ -48,13 +48,13 @@ pub struct EndedTransaction {
 pub struct TransactionMarker {
     /// The producer whose transaction ends.
     pub producer_id: i64,
-    /// Its epoch from now on.
+    /// The producer's epoch from now on.
     pub producer_epoch: i16,
     /// The result.
     pub result: Marker,
     /// The term of the coordinator, as consumers expect it.
     pub coordinator_epoch: i32,
-    /// What it ends. `None` in a marker that Highwater did not write.
+    /// The transaction that the marker ends. `None` in a marker that Highwater did not write.
     pub ended: Option<EndedTransaction>,
 }
 
@@ -116,7 +116,7 @@ impl EndedTransaction {
         Header { key: Bytes::from_static(HEADER_KEY), value: Some(value.freeze()) }
     }
 
-    /// Fields may be added behind these.
+    /// Reads the marker's header. Later releases may append fields to it.
     fn from_header(header: &Header) -> Option<Self> {
         let mut value = header.value.clone().filter(|value| header.key == HEADER_KEY && value.len() >= 29)?;
         value.advance(1);

@@ -67,7 +67,8 @@ impl<'a> LongBlock<'a> {
         }
     }
 
-    /// A copy that is longer than its distance repeats its own output.
+    /// Appends `length` bytes from `distance` bytes back in the output. A copy that is longer than its distance repeats
+    /// its own output.
     fn copy(&mut self, distance: usize, length: usize) {
         let start = self.output.len() - distance;
         let end = self.output.len() + length;
@@ -89,7 +90,8 @@ impl Read for LongBlock<'_> {
     }
 }
 
-/// Returns `None` unless all elements are valid, and give exactly `expected_bytes`.
+/// Returns the longest distance of any copy in a block. `None` unless all elements are valid, and give exactly
+/// `expected_bytes`.
 fn longest_distance(mut elements: &[u8], expected_bytes: usize) -> Option<usize> {
     let mut bytes: usize = 0;
     let mut longest = 0;
@@ -107,7 +109,7 @@ fn longest_distance(mut elements: &[u8], expected_bytes: usize) -> Option<usize>
     (bytes == expected_bytes).then_some(longest)
 }
 
-/// The lowest two bits of an element's first byte are its kind.
+/// Reads the next literal or copy of a snappy block. The lowest two bits of its first byte are its kind.
 fn next_element<'a>(elements: &mut &'a [u8]) -> Option<Element<'a>> {
     let tag = usize::from(*elements.split_off_first()?);
     let upper = tag >> 2;

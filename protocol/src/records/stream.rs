@@ -15,7 +15,7 @@ use super::record::{DELIVER_AT, Header, Record, shared_headers};
 
 /// Number of bytes to decompress at a time.
 const READ_BYTES: usize = 16 * 1024;
-/// A longer value of the header [`DELIVER_AT`] is no time.
+/// Maximum length of a valid value of the header [`DELIVER_AT`].
 const DELIVER_AT_BYTES: usize = 1024;
 
 /// The records of a batch. After [`Self::advance`], the caller may read the rest of the record in one of several ways.

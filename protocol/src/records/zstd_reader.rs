@@ -13,18 +13,20 @@ use super::memory::{ReservedMemory, UNRESERVED_BYTES, reserve};
 
 /// Largest window that a frame may use, as a power of two. Java has the same limit.
 const MAX_WINDOW_LOG: u32 = 27;
-/// The magic bytes of a frame, and the flag after them for a window that is as large as the content.
+/// The magic bytes of a zstd frame.
 const MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+/// The flag of a frame whose window is as large as its content.
 const SINGLE_SEGMENT: u8 = 0x20;
 /// How much of a window is reserved at a time. The part that is filled counts as used memory instead.
 const WINDOW_STEP_BYTES: usize = 2 * UNRESERVED_BYTES;
-/// How many contexts the process keeps, and how large each may be. The window of zstd's default level has 2 MiB.
+/// How many idle zstd contexts the process keeps.
 const IDLE_CONTEXTS: usize = 4;
+/// The largest context that is kept. The window of zstd's default level has 2 MiB.
 const IDLE_CONTEXT_BYTES: usize = 3 << 20;
 
 static IDLE: Mutex<Vec<DCtx<'static>>> = Mutex::new(Vec::new());
 
-/// Dropping a reader leaves its context to the next one, however far it has read.
+/// A streaming zstd decompressor. Dropping it leaves its context to the next one, however far it has read.
 pub(super) struct ZstdReader<'a> {
     frames: &'a [u8],
     input: InBuffer<'a>,
@@ -59,7 +61,7 @@ impl<'a> ZstdReader<'a> {
         })
     }
 
-    /// Returns 0 only after the last frame.
+    /// Decompresses more bytes into `to`, and returns their number. That is 0 only after the last frame.
     fn decompress(&mut self, to: &mut [u8]) -> Result<usize, RecordsError> {
         let context = self.context.as_mut().expect("a reader has a context until it is dropped");
         let mut output = OutBuffer::around(to);

@@ -107,7 +107,7 @@ fn with_line_feeds(text: &str) -> String {
     lines
 }
 
-/// The size that a file reports is not asked, because pipes and devices have none.
+/// Reads a source of at most `max_bytes`. It does not ask for the size, because pipes and devices have none.
 fn bytes_of(source: impl Read, max_bytes: u64) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;

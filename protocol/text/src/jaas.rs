@@ -27,7 +27,7 @@ impl LoginModule {
 #[derive(PartialEq, Eq)]
 enum Token {
     Word(String),
-    /// One of `{ } = ;`
+    /// A punctuation token: one of `{ } = ;`
     Sign(char),
 }
 
@@ -61,8 +61,8 @@ pub fn parse_section(text: &str, names: &[&str]) -> Result<Option<Vec<LoginModul
     Ok(names.iter().find_map(|name| sections.remove(*name)))
 }
 
-/// Errors show the class only if a flag follows it, and number the options: after a stray quotation mark, any other word
-/// may be a part of a password.
+/// Parses one login module. Errors show the class only if a flag follows it, and number the options: after a stray
+/// quotation mark, any other word may be a part of a password.
 fn module(tokens: &mut impl Iterator<Item = Token>) -> Result<LoginModule, String> {
     let class = match (tokens.next(), tokens.next()) {
         (Some(Token::Word(class)), Some(Token::Word(flag))) if is_flag(&flag) => class,

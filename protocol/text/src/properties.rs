@@ -8,11 +8,11 @@ const OF_LIBRDKAFKA: [&str; 2] = ["sasl.username", "sasl.password"];
 /// One entry of a file. It has no `Debug`, because the value may be a secret.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Property {
-    /// The line on which it begins, from 1.
+    /// The line on which the entry begins, from 1.
     pub line: usize,
-    /// Its name.
+    /// The property's name.
     pub key: String,
-    /// Its value, without white space around it.
+    /// The property's value, without white space around it.
     pub value: String,
 }
 

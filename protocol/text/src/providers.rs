@@ -50,7 +50,7 @@ pub fn has_placeholder(text: &str) -> bool {
 /// The providers that a configuration declares.
 #[derive(Clone)]
 pub struct Providers {
-    /// Their settings. The names are in lower case, because environment variables cannot keep their case.
+    /// The providers' settings. The names are in lower case, because environment variables cannot keep their case.
     settings: BTreeMap<String, String>,
     variable: fn(&str) -> Option<OsString>,
 }
@@ -168,7 +168,8 @@ impl Providers {
     }
 }
 
-/// The message shows only the form of the placeholder, because it may be a part of a password by chance.
+/// Returns the error for a placeholder without a provider. It shows only the placeholder's form, because that may be a
+/// part of a password by chance.
 fn undeclared(form: &str) -> String {
     format!(
         "the value has a placeholder of the form {form}, and {LIST} lists no provider for it. To read a secret from a file, set \

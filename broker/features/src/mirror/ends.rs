@@ -17,7 +17,7 @@ use highwater_services::shell::Shell;
 use super::Source;
 use super::limits::PROMOTION_REPORT_WAIT;
 
-/// Something for each topic and partition.
+/// A map by topic name and partition.
 pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
 
 /// Returns what each node that answers says about a mirror.

@@ -6,8 +6,9 @@ use regex::bytes::{RegexBuilder, RegexSet, RegexSetBuilder};
 
 use super::limits::MIRROR_FILTER_BYTES;
 
-/// What makes a pattern match whole names.
+/// The text before a pattern that makes it match whole names.
 const OPEN: &str = "^(?s:";
+/// The text after a pattern that makes it match whole names.
 const CLOSE: &str = ")$";
 
 /// Regular expressions for whole names, separated by commas. One that begins with `!` excludes names. As in Java, classes such
@@ -37,7 +38,7 @@ impl Filter {
         self.included.is_match(name.as_bytes()) && !self.excluded.is_match(name.as_bytes())
     }
 
-    /// Whether it matches every name with this beginning, as far as a pattern such as `orders-.*` shows that.
+    /// Whether the filter matches every name with this prefix, as far as a pattern such as `orders-.*` shows that.
     pub(super) fn matches_all_with(&self, prefix: &str) -> bool {
         let is_open_ended = |index: usize| {
             let whole = &self.included.patterns()[index];

@@ -30,10 +30,10 @@ const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
 pub struct Attempt<'a> {
     pub shell: &'a Arc<Shell>,
     pub mirror: &'a Mirror,
-    /// None stands for the whole mirror.
+    /// The topics to promote. An empty list stands for the whole mirror.
     pub topics: &'a [String],
     pub is_dry_run: bool,
-    /// The partitions that stand in the way, or all once they are promoted.
+    /// Receives the partitions that block the promotion, or all partitions once they are promoted.
     pub ends: &'a mut Vec<PartitionEnd>,
 }
 
@@ -94,7 +94,8 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    /// Returns the promotion of what it has checked. The controller rejects it if the mirror has got more since.
+    /// Waits until the source gets no new records and all are copied, and returns the promotion of that state. The
+    /// controller rejects it if the mirror has copied more since.
     async fn wait_for_standstill(&mut self, source: &Source) -> Result<Promotion, Rejection> {
         let image = self.shell.image();
         let copied = self.copied_topics(&image)?;
@@ -142,7 +143,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Checks that each partition has the source's end, and that this is still the one of `before`. Returns the ends.
+    /// Checks that each partition has reached the source's end offset, and that this still equals the one in `before`.
+    /// Returns the end offsets.
     async fn check_complete(
         &mut self,
         source: &Source,

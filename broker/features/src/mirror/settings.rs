@@ -8,8 +8,8 @@ use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
 
 use super::filter::Filter;
 
-/// The beginnings of the topics that brokers and their tools keep for themselves. Those of applications may begin with `__`, too, as
-/// the offsets of Connect often do.
+/// The name prefixes of topics that brokers and their tools keep for themselves. Those of applications may begin with
+/// `__`, too, as the offsets of Connect often do.
 const OF_THE_CLUSTER: [&str; 10] = [
     "__cluster_metadata",
     "__consumer_offsets",
@@ -23,7 +23,8 @@ const OF_THE_CLUSTER: [&str; 10] = [
     "__strimzi",
 ];
 
-/// Whether a mirror of some topics copies the ACLs of others, too. Only mirrors of older releases lack it, and they do.
+/// The setting that makes a mirror of some topics copy the ACLs of all topics. Mirrors of older releases lack it, and
+/// behave as if it were set.
 pub const ALL_ACLS: &str = "all-acls";
 
 /// The settings that are no properties of a client, with their defaults.
@@ -101,7 +102,7 @@ impl MirrorSettings {
         })
     }
 
-    /// Whether it copies only the rights on its own topics.
+    /// Whether the mirror copies only the ACLs of its own topics.
     pub(super) fn narrows_rights(&self) -> bool {
         !self.asks_for_all_acls && !self.topics.matches_all()
     }
@@ -232,7 +233,8 @@ fn known_name(given: &str) -> Option<&'static str> {
     names.find(|name| name.eq_ignore_ascii_case(given.trim()))
 }
 
-/// A whole line with its value may have been given as a name.
+/// Returns the error for an unknown setting. It quotes only the name, since a whole line with a secret may have been
+/// given.
 fn unknown(name: &str) -> String {
     let name = name.trim();
     let end = name.find(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character));

@@ -18,7 +18,7 @@ use super::CLIENT_ID_PREFIX;
 use super::settings::{MirrorSettings, properties};
 use super::token::add_login;
 
-/// The way to the source, for one revision of a mirror.
+/// The clients for a mirror's source cluster and registry, for one revision of the mirror.
 pub struct Source {
     pub settings: MirrorSettings,
     builder: ClientBuilder,

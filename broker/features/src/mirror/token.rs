@@ -44,7 +44,8 @@ pub(super) fn add_login(
     Ok((builder.sasl(login), guards))
 }
 
-/// Such a token has the node's own rights at every cluster of its region, so no client may choose who gets it.
+/// Checks that a mirror may send AWS IAM tokens: over verified TLS, and only to listed hosts. Such a token has the
+/// node's own permissions at every cluster of its region.
 fn check_way_of_iam(shell: &Shell, mirror: &Mirror, builder: &ClientBuilder) -> Result<(), String> {
     let algorithm = property(mirror, "ssl.endpoint.identification.algorithm");
     if !builder.has_tls() || algorithm.is_some_and(|name| !name.eq_ignore_ascii_case("https")) {
@@ -60,7 +61,7 @@ fn check_way_of_iam(shell: &Shell, mirror: &Mirror, builder: &ClientBuilder) -> 
     Ok(())
 }
 
-/// The CA of the source counts for its identity provider, too.
+/// Returns the CAs to trust for the source's identity provider, which include the source's own CA.
 fn authorities(mirror: &Mirror) -> Authorities {
     property(mirror, "ssl.ca.pem").map(authorities_in).unwrap_or_default()
 }

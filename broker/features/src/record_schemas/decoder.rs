@@ -45,13 +45,13 @@ impl SchemaIds {
 pub struct Decoder {
     shell: Arc<Shell>,
     schemas: BTreeMap<String, HashMap<SchemaId, Result<LocatedSchema, RegistryError>>>,
-    /// The ids among them that a subject for keys has, with their topics.
+    /// The schema ids that are registered under a subject for keys, by topic.
     for_keys: BTreeMap<String, HashSet<SchemaId>>,
     json_bytes: usize,
 }
 
 impl Decoder {
-    /// Finds schemas with a user's rights. Fails only for a reason that may pass, such as a missing controller.
+    /// Looks up the schemas with a user's permissions. Fails only for a transient reason, such as a missing controller.
     pub async fn new(
         shell: &Arc<Shell>,
         session: &Arc<Session>,
@@ -82,8 +82,8 @@ impl Decoder {
         errors.find(|error| error.code.status() == 403)
     }
 
-    /// Returns how much JSON it has written, also for records that failed in the end, and the size of what it has parsed.
-    /// Callers limit their work by this.
+    /// Returns the bytes of JSON written so far, also for records that failed in the end, plus the size of the parsed
+    /// schemas. Callers limit their work by this.
     pub fn json_bytes(&self) -> usize {
         self.json_bytes
     }

@@ -38,7 +38,7 @@ pub struct FoundSchema {
 }
 
 impl FoundSchema {
-    /// Checks that a node may encode records with it.
+    /// Checks that a node may encode records with this schema.
     pub fn check_rules(&self) -> Result<(), RegistryError> {
         if !has_rules_for_writers(&serde_json::from_str(&self.definition.rule_set).unwrap_or_default()) {
             return Ok(());
@@ -75,7 +75,7 @@ impl Finder {
         unless_stale(self.reader.is_current, stored)
     }
 
-    /// Whether a subject for keys has an id.
+    /// Whether a schema id is registered under a subject for keys.
     pub(crate) fn is_for_keys(&self, id: i32) -> bool {
         let schema = self.reader.image.registry.schema(&self.context, id);
         schema.is_some_and(|schema| schema.holders().any(|holder| holder.subject.name.ends_with("-key")))

@@ -1,4 +1,4 @@
 //! Fixed limits of decoding with schemas, which no setting changes.
 
-/// The bytes before and after decoding in one turn on a thread that decodes with schemas.
+/// How many bytes, before and after decoding, a task decodes with schemas before it releases its thread.
 pub const DECODING_BYTES: usize = 16 << 20;

@@ -12,10 +12,12 @@ use uuid::Uuid;
 use super::Reader;
 use super::limits::BORROWED_REFERENCES;
 
-/// The places of the digests in a definition. The third is that of Avro with its references written out, if it has any, or
-/// of Protobuf without the places of its maps.
+/// The index of the digest of a schema as it is stored.
 const STORED: usize = 0;
+/// The index of the digest of a schema's normalized form.
 const NORMALIZED: usize = 1;
+/// The index of the digest of Avro with its references inlined, if it has any, or of Protobuf without the positions of
+/// its maps.
 const THIRD: usize = 2;
 
 /// What a client sends in order to register, look up or test a schema.
@@ -24,9 +26,10 @@ pub struct Submission {
     pub subject: SubjectName,
     pub format: Format,
     pub text: String,
-    /// A version below 1 means the latest.
+    /// The schemas that this one references. A version below 1 means the latest.
     pub references: Vec<Reference>,
-    /// JSON with sorted keys. It is empty if the client wants none, and `None` if it does not say.
+    /// The metadata as JSON with sorted keys. It is empty if the client wants none, and `None` if the client does not
+    /// say.
     pub metadata: Option<String>,
     /// The rule set as JSON with sorted keys. It is empty if the client wants none, and `None` if the client does not
     /// say.
@@ -39,7 +42,7 @@ pub struct Submission {
 }
 
 impl Submission {
-    /// Whether it is Protobuf as a `FileDescriptorProto` in base64.
+    /// Whether the schema is Protobuf as a `FileDescriptorProto` in base64.
     pub fn is_descriptor(&self) -> bool {
         self.format == Format::Protobuf && !self.text.contains([';', '{'])
     }
@@ -51,7 +54,7 @@ pub(super) struct Candidate<'a> {
     pub(super) schema: Schema,
     pub(super) references: Vec<Reference>,
     normalize: bool,
-    /// In the form in which it would be stored.
+    /// The schema's text, in the form in which it would be stored.
     pub(super) printed: String,
     digests: Vec<u8>,
 }
@@ -134,7 +137,8 @@ impl<'a> Candidate<'a> {
         }
     }
 
-    /// A match in an earlier form counts before one with an earlier version.
+    /// Returns the first version that equals this schema in one of `forms`. The order of the forms takes precedence
+    /// over that of the versions.
     fn first_match(&self, versions: &[&Version], forms: &[usize]) -> Option<Version> {
         for &form in forms {
             for &version in versions {
@@ -146,7 +150,7 @@ impl<'a> Candidate<'a> {
         None
     }
 
-    /// Whether a stored schema is this one. What the submission leaves out may be there.
+    /// Whether a stored schema equals this one. It may also have what the submission leaves out.
     pub(super) fn matches(&self, stored: &Definition) -> bool {
         self.matches_in(stored, self.own_form())
     }
@@ -254,7 +258,8 @@ fn is_irregular(registry: &Registry, version: &Version, format: Format) -> bool 
     definition.format == format.name() && Schema::parse(format, &definition.text, &sources, Checks::All).is_err()
 }
 
-/// Only an old schema may reference a soft-deleted version.
+/// Resolves all references of a submission. Only a schema that was registered before (`is_old`) may reference a
+/// soft-deleted version.
 fn resolve_all(reader: &Reader, submission: &Submission, is_old: bool) -> Result<Vec<Reference>, RegistryError> {
     submission.references.iter().map(|reference| resolve(reader, submission, reference, is_old)).collect()
 }

@@ -142,7 +142,8 @@ mod tests {
         assert_eq!(rule_set(r#"{"domainRules":[]}"#).unwrap(), "");
     }
 
-    /// These were stored. Java's client then failed on each list of schemas, or never ran the rule.
+    /// Invalid metadata and rule sets were stored. Java's client then failed on each list of schemas, or never ran the
+    /// rule.
     #[test]
     fn what_clients_cannot_read_is_refused() {
         for (given, reason) in [

@@ -22,7 +22,8 @@ pub(crate) fn writer(shell: &Arc<Shell>) -> Writer {
     Writer { reader: Reader::new(shell, &Arc::new(session), "mirror"), refusal: None }
 }
 
-/// Returns the import of a version. It may take an id whose schema was permanently deleted here, which is the way out of a conflict.
+/// Converts a source's version into an import. It may take an id whose schema was permanently deleted here, which
+/// resolves a conflict.
 pub(crate) fn submission(name: &VersionName, version: &SubjectVersion) -> Result<Submission, RegistryError> {
     let definition = &version.definition;
     let mut references = Vec::new();

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 /// How long a read of the schema registry waits for the controller to confirm the node's image.
 pub(super) const REGISTRY_CATCH_UP: Duration = Duration::from_secs(2);
-/// Work on a schema of this size, with its references, takes turns apart from work on smaller ones.
+/// From this size on, including references, a schema counts as large. Work on large schemas has a separate fair share
+/// of the threads.
 pub(super) const LARGE_SCHEMA_BYTES: usize = 16 << 10;
 /// Records of a batch that validation sorts by their schemas at a time, so that it parses each of those once.
 pub(super) const SORTED_RECORDS: usize = 100_000;

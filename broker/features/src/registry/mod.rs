@@ -38,7 +38,8 @@ pub async fn catch_up(shell: &Arc<Shell>) -> bool {
     matches!(timeout(REGISTRY_CATCH_UP, reply).await, Ok(Ok(_)))
 }
 
-/// Returns an answer from an image that may lag, unless a newer image might give another error or none.
+/// Replaces a "not found" or "forbidden" error by "no controller" if the image may be stale, because a newer one might
+/// give another result.
 pub(crate) fn unless_stale<T>(is_current: bool, answer: Result<T, RegistryError>) -> Result<T, RegistryError> {
     match answer {
         Err(error) if !is_current && matches!(error.code.status(), 403 | 404) => Err(no_controller()),

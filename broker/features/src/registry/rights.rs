@@ -28,7 +28,8 @@ pub struct Reader {
     pub image: Arc<Image>,
     session: Arc<Session>,
     client_id: Arc<str>,
-    /// Whether the controller has confirmed the image. Until then, a denial is not final, and not audited.
+    /// Whether the controller has confirmed that the image is current. Until then, a denial is not final, and not
+    /// audited.
     pub is_current: bool,
 }
 
@@ -47,17 +48,18 @@ impl Reader {
         Self { image: shell.image(), shell, session, client_id: client_id.into(), is_current: false }
     }
 
-    /// Returns as whom the user takes turns for work on a submitted schema.
+    /// Returns the identity under which the user gets a fair share of the threads for a submitted schema.
     pub(super) fn party_for(&self, submission: &Submission) -> Party {
         self.party(&submission.subject, &submission.text, &submission.references)
     }
 
-    /// Returns the party as which the user takes turns for work on a stored schema.
+    /// Returns the identity under which the user gets a fair share of the threads for a stored schema.
     pub fn party_for_stored(&self, definition: &Definition) -> Party {
         self.party(&definition.guid, &definition.text, &definition.references)
     }
 
-    /// All large schemas of a user have one share, so that they leave a thread to the small ones.
+    /// Returns the identity for fair scheduling of work on a schema. All large schemas of a user have one share, so
+    /// that they leave a thread to the small ones.
     pub(super) fn party(&self, name: impl Hash, text: &str, references: &[Reference]) -> Party {
         let sources = sources::collect(&self.image.registry, references).unwrap_or_default();
         let bytes = text.len() + sources.iter().map(|source| source.text.len()).sum::<usize>();
@@ -76,7 +78,8 @@ impl Reader {
         super::unless_stale(self.is_current, answer(self))
     }
 
-    /// Answers about something that never changes. Asks the controller only before it fails.
+    /// Runs a lookup of something immutable on the current image. Catches up with the controller and retries only if it
+    /// fails.
     pub async fn known<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         match answer(self) {
             Ok(known) => Ok(known),
@@ -84,7 +87,7 @@ impl Reader {
         }
     }
 
-    /// Whether lists show a subject.
+    /// Whether the user may see a subject in listings.
     pub fn sees(&self, subject: &SubjectName) -> bool {
         self.allows(Operation::Describe, ResourceType::Topic, subject.topic())
     }

@@ -22,14 +22,14 @@ pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 /// Why a batch does not pass.
 #[derive(Debug)]
 pub enum Failure {
-    /// It is malformed, or too large when decompressed.
+    /// The batch is malformed, or too large when decompressed.
     Batch(RecordsError),
     Record {
         position: i32,
         message: String,
-        /// The schema that the message tells about.
+        /// The id of the schema that the error message is about.
         id: Option<SchemaId>,
-        /// Whether a newer image might let it pass.
+        /// Whether the record might pass with a newer metadata image.
         may_be_new: bool,
     },
 }
@@ -85,7 +85,7 @@ struct Check<'a> {
 
 struct Passed {
     id: SchemaId,
-    /// If the rule needs it.
+    /// The parsed schema, if the validation rule needs it.
     schema: Option<Arc<Schema>>,
     /// The name of the record's type, if the strategy needs it.
     name: Option<String>,
@@ -103,7 +103,8 @@ impl From<RecordError> for Refusal {
 }
 
 impl Check<'_> {
-    /// Records that take turns among large schemas would have each parsed again and again, so they are checked by schema.
+    /// Checks all records of a batch, grouped by schema. Otherwise records that alternate among large schemas would
+    /// have each parsed again and again.
     fn batch(&mut self, records: &[u8], count: i32) -> Result<(), Failure> {
         let mut waiting = Vec::new();
         visit_records(records, count, |position, record| {
@@ -116,7 +117,7 @@ impl Check<'_> {
         self.by_schema(&mut waiting)
     }
 
-    /// Returns the id of a record's schema, if another schema is parsed at the moment.
+    /// Returns the id of a record's schema, if that differs from the schema that is currently parsed.
     fn other_schema(&self, record: &BorrowedRecord<'_>) -> Option<SchemaId> {
         let Some(Passed { id: parsed_id, schema: Some(_), .. }) = &self.passed else { return None };
         self.id(record).filter(|id| id != parsed_id)

@@ -26,17 +26,17 @@ const ALWAYS_ALLOWED_BYTES: u64 = 4 << 20;
 #[derive(Clone)]
 pub struct Writer {
     pub reader: Reader,
-    /// Why the entrance lets this user only read, if so. What is there already can still be registered.
+    /// Why this user may only read, if so. Registering a schema that exists already still succeeds.
     pub refusal: Option<&'static str>,
 }
 
-/// What a request comes to in one image.
+/// The plan for a registry request, based on one image: an immediate result, or an edit to send to the controller.
 pub(super) enum EditPlan<T> {
     Done(T),
     Edit { edit: Edit, detail: String, answer: Answer<T> },
 }
 
-/// Finds the answer in a registry that has the edit, unless that was undone at once.
+/// Computes a request's result from a registry that has its edit. Returns `None` if the edit was undone at once.
 type Answer<T> = Box<dyn FnOnce(&Registry) -> Option<T> + Send>;
 
 impl<T> EditPlan<T> {

@@ -100,7 +100,8 @@ fn advertised(key: ApiKey) -> ApiVersion {
     ApiVersion { api_key: key.number(), min_version, max_version }
 }
 
-/// Letters, digits, '-' and '.', with a letter or digit at both ends.
+/// Whether the text is a valid name or version of client software: letters, digits, '-' and '.', with a letter or digit
+/// at both ends.
 fn is_software(text: &str) -> bool {
     text.starts_with(|character: char| character.is_ascii_alphanumeric())
         && text.ends_with(|character: char| character.is_ascii_alphanumeric())

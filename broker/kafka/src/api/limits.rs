@@ -9,7 +9,8 @@ pub(super) const COPY_BYTES: usize = 64 * 1024;
 pub(super) const LAG_WAIT: Duration = Duration::from_secs(3);
 /// Offsets in one DescribeLags request.
 pub(super) const LAG_OFFSETS: usize = 1000;
-/// How long an error response waits for the new leader that it should name. A planned transfer takes milliseconds.
+/// How long an error response waits for the new leader that it should name. A planned leadership transfer takes
+/// milliseconds.
 pub(super) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
 /// How long a request for metadata waits for the first leaders of new partitions, before it leaves them out.
 pub(super) const FIRST_LEADER_WAIT: Duration = Duration::from_millis(500);
@@ -20,36 +21,42 @@ pub(super) const OWN_WORK_MS: u64 = 5000;
 pub(super) const AUTO_BALANCE_CHECK: Duration = Duration::from_secs(1);
 /// How long a balance that is due waits for nodes that are away.
 pub(super) const AUTO_BALANCE_WAIT: Duration = Duration::from_secs(600);
-/// How long a new subscription waits for the group of a deleted one to go, and how often it looks.
+/// How long a new subscription waits for the group of a deleted one to be removed.
 pub(super) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
+/// How often a new subscription checks whether the group of a deleted one is gone.
 pub(super) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
-/// How long a description of a group's settings waits for its coordinator, and how often it asks.
+/// How long a description of a group's settings waits for the group's coordinator.
 pub(super) const ORIGIN_WAIT: Duration = Duration::from_secs(5);
+/// How often a description of a group's settings asks the group's coordinator again.
 pub(super) const ORIGIN_CHECK: Duration = Duration::from_millis(50);
 /// Names in one DescribeSubscriptions request.
 pub(super) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 /// Names in one DescribeRemoteStorage request.
 pub(super) const REMOTE_TOPICS: usize = 1000;
-/// Characters of each failure in its response.
+/// Maximum length of each failure message in a DescribeRemoteStorage response, in characters.
 pub(super) const DESCRIBED_FAILURE_CHARACTERS: usize = 1000;
 /// Bytes of records in one response from queues, unless the first batch is larger. They are in memory until the client reads them.
 pub(super) const QUEUE_RESPONSE_BYTES: usize = 4 << 20;
 /// How long a request waits for a queue to load, if its own wait is shorter. The queue itself gives up before.
 pub(super) const QUEUE_LOAD_WAIT: Duration = Duration::from_secs(6);
-/// For workers without a session: the time of a lock, the longest wait and the longest delay, and the records of one settlement.
+/// The lock durations that a queue worker without a session may ask for.
 pub const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
+/// The longest time for which a worker without a session may wait for records.
 pub(super) const RECEIVE_WAIT_MS: u64 = 60_000;
+/// The longest delay that a worker without a session may set for the retry of a record.
 pub const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
+/// Most records in one SettleRecords request.
 pub const SETTLE_RECORDS: usize = 10_000;
 /// The size to which one response shortens the failed records of a group.
 pub(super) const FAILED_RANGES_BYTES: usize = 16 << 20;
 /// How long a request waits for the test of the bucket that it names or needs.
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
-/// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.
+/// A fetch that waits for the bucket pauses if one pass over its partitions has taken longer than this.
 pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
-/// The names and lists of a request may always take this much once they are decoded. Beyond it, each of their bytes needs this
-/// many bytes of free memory, for the handler's copies and its response.
+/// The memory that the decoded names and lists of a request may always take.
 pub(super) const LEAST_DECODED_BYTES: usize = 4 << 20;
+/// Beyond [`LEAST_DECODED_BYTES`], each decoded byte of a request needs this many bytes of free memory, for the
+/// handler's copies and its response.
 pub(super) const DECODED_MEMORY_FACTOR: usize = 6;
 /// A response that can be made smaller waits for this much memory, and takes more only if it is free.
 pub(super) const LEAST_RESPONSE_BYTES: usize = 1 << 20;

@@ -22,7 +22,7 @@ macro_rules! routes {
     };
 }
 
-/// In the order in which ApiVersions lists them. They are searched from the top.
+/// All API routes, in the order in which ApiVersions lists them. They are searched from the top.
 const ROUTES: &[ApiRoute] = routes! {
     Produce => plain(records::produce::handle) [Write Topic, Write TransactionalId];
     Fetch => undecoded(records::fetch::handle) [Read Topic, ClusterAction Cluster];
@@ -110,7 +110,7 @@ const ROUTES: &[ApiRoute] = routes! {
     DescribeFailedRecords => plain(groups::failed_records::describe) [Describe Group, Describe Topic, Read Topic];
 };
 
-/// This handler is here, because its response lists the routes.
+/// Handles ApiVersions. The handler is in this file because its response lists the routes.
 fn list_versions(context: &RequestContext, request: ApiVersionsRequest, _: &mut Actions) -> Answer {
     Answer::Ready(api_versions::response(context, &request, served_keys()))
 }

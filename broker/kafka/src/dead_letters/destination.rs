@@ -34,7 +34,8 @@ pub(super) struct DeadLetterTopic {
     key: DeadLetterProducerKey,
 }
 
-/// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
+/// The key of a cached producer of dead letters. A topic that is recreated or gets more partitions gets a new producer,
+/// whose metadata is current.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct DeadLetterProducerKey {
     writer: Delegation,

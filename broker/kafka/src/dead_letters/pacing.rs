@@ -30,12 +30,12 @@ impl<'a> LetterPacing<'a> {
         self.writer.user()
     }
 
-    /// Returns how long it takes until the earlier letters are paid for.
+    /// Returns how long the next dead letter has to wait to stay within the produce quota.
     pub(super) fn wait(&self) -> Duration {
         self.charge(0)
     }
 
-    /// Charges for a letter, unless it has to wait.
+    /// Charges a dead letter to the quota and returns `true`, unless the letter has to wait.
     pub(super) fn admit(&self, bytes: usize) -> bool {
         let is_admitted = self.wait().is_zero();
         if is_admitted {

@@ -19,7 +19,7 @@ use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 /// How often a record is in memory on its way into the topic of dead letters: in a batch, a request, and the node's buffer.
 const COPIES_OF_LETTER: usize = 3;
 
-/// What a letter can have of its record.
+/// The copy of the failed record that a dead letter can include.
 #[derive(Clone)]
 pub(super) enum RecordCopy {
     Whole(Original),

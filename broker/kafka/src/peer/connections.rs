@@ -17,10 +17,10 @@ const BIND_INTERVAL: Duration = Duration::from_secs(5);
 /// The tasks that maintain connections. They end when this is dropped.
 pub(super) struct Connections {
     port: PeerPort,
-    /// The list that they follow.
+    /// The list of nodes that the connections were last updated for.
     listed: NodeAddresses,
     tasks: BTreeMap<i32, (PeerAddress, JoinSet<()>)>,
-    /// Where a single node listens once it has a peer, if it could not at its start.
+    /// The address at which a single node starts to listen once it has a peer, if it could not at its start.
     unbound: Option<String>,
     listening: JoinSet<()>,
 }

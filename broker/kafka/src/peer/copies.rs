@@ -14,7 +14,7 @@ use super::{PeerPort, ServingNode};
 
 /// How long a handshake waits for this node to reach its sender. Nodes give up on a connection after 2 s.
 const REACH_WAIT: Duration = Duration::from_secs(1);
-/// How often it checks that.
+/// How often a waiting handshake checks whether this node has reached its sender.
 const REACH_CHECK: Duration = Duration::from_millis(10);
 /// A heartbeat that arrives this long after the handshake was not sent before a restart.
 const LATE_HEARTBEAT_MS: u64 = 500;
@@ -32,7 +32,8 @@ enum Objection {
     UnreachedTunnel,
 }
 
-/// Returns the answer. Fails if the connection should just end, so that the other node tries again at once.
+/// Returns the response to a handshake. Fails if the connection should just end, so that the other node retries at
+/// once.
 pub(super) async fn answer(hello: &Hello, port: &PeerPort, served: &ServingNode) -> io::Result<Welcome> {
     let arrived_at = served.clocks.read().now;
     let deadline = Instant::now() + REACH_WAIT;

@@ -24,7 +24,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the address that a node has connected from stands in for its name. Kubernetes caches names for 30 s, often twice.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(75);
 
-/// The way to one node.
+/// Opens connections to one other node.
 pub(super) struct Dialer {
     pub(super) to: PeerAddress,
     pub(super) tls: Option<PeerTls>,
@@ -56,7 +56,8 @@ impl Dialer {
         self.source_beside(&resolved).is_some_and(|source| *self.reached_at.lock() == Some(source))
     }
 
-    /// Returns the node's port on the host that it has just connected from, unless DNS has that address.
+    /// Returns the node's peer address on the host that it has just connected from, unless DNS already has that
+    /// address.
     fn source_beside(&self, resolved: &[SocketAddr]) -> Option<SocketAddr> {
         let (host, noted_at) = (*self.source.lock())?;
         let address = SocketAddr::new(host, self.to.port);

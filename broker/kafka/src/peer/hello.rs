@@ -31,21 +31,22 @@ pub(super) struct Hello {
     cluster_id: Vec<u8>,
     #[prost(bool, tag = "4")]
     pub(super) is_for_entries: bool,
-    /// The node that it wants. Older releases do not say.
+    /// The id of the node that the sender wants to reach. Older releases omit it.
     #[prost(int32, optional, tag = "5")]
     to: Option<i32>,
-    /// How release 0.3 says that the next field is 0.
+    /// How release 0.3 says that `lane_number` is 0.
     #[prost(bool, tag = "6")]
     is_first_lane: bool,
     #[prost(uint32, optional, tag = "7")]
     lane_number: Option<u32>,
-    /// Its own HOST:PORT. Release 0.4 sends neither this nor the next field.
+    /// The sender's own HOST:PORT. Release 0.4 sends neither this nor `claimed_address`.
     #[prost(string, tag = "8")]
     address: String,
-    /// The address that its cluster has for the node that it wants; empty if only its configuration names that node.
+    /// The address that the sender's cluster has for the node that it wants to reach; empty if only its configuration
+    /// names that node.
     #[prost(string, optional, tag = "9")]
     claimed_address: Option<String>,
-    /// Its process. Release 0.5 sends neither this nor the next two fields.
+    /// The random id of the sender's process. Release 0.5 sends neither this nor the next two fields.
     #[prost(fixed64, tag = "10")]
     pub(super) incarnation: u64,
     #[prost(message, optional, tag = "11")]
@@ -65,10 +66,10 @@ pub(super) struct Welcome {
     /// The node that answers. Older releases do not say.
     #[prost(int32, optional, tag = "2")]
     pub(super) node_id: Option<i32>,
-    /// Its cluster. Release 0.4 does not say.
+    /// The cluster id of the answering node. Release 0.4 omits it.
     #[prost(bytes = "vec", tag = "3")]
     pub(super) cluster_id: Vec<u8>,
-    /// Its process. Release 0.5 does not say.
+    /// The random id of the answering node's process. Release 0.5 omits it.
     #[prost(fixed64, tag = "4")]
     pub(super) incarnation: u64,
     /// The connecting node is rejected because its data directory is an old copy.
@@ -76,12 +77,12 @@ pub(super) struct Welcome {
     pub(super) is_old_copy: bool,
 }
 
-/// The error inside that of a connection which was rejected because this node's data directory is an old copy.
+/// The cause of an I/O error: the other node rejected the connection because this node's data directory is an old copy.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct OldCopy(String);
 
-/// The error inside that of a connection which a node of another cluster has rejected.
+/// The cause of an I/O error: a node of another cluster rejected the connection.
 #[derive(Debug, thiserror::Error)]
 #[error("{rejection}")]
 pub(super) struct OtherCluster {
@@ -138,7 +139,7 @@ impl Hello {
         }
     }
 
-    /// Returns the other node, if it wants this one. Its certificate, if it has one, must name its host.
+    /// Returns the connecting node, if it wants to reach this one. Its certificate, if it has one, must name its host.
     pub(super) fn caller(&self, port: &PeerPort, stream: &PeerStream) -> Option<Caller> {
         let own = port.own;
         let address = PeerAddress::parse(self.node_id, &self.address).ok();
@@ -160,7 +161,8 @@ impl Hello {
         })
     }
 
-    /// The number under which its bytes are reported back, so that the connecting node notices a stalled connection.
+    /// The number under which this connection's received bytes are reported back, so that the connecting node notices a
+    /// stall.
     pub(super) fn reported_lane(&self) -> Option<u32> {
         if self.is_first_lane { Some(0) } else { self.lane_number }
     }

@@ -26,10 +26,11 @@ use super::{PeerPort, ServingNode, copies, rpc};
 
 /// The least size of a new buffer.
 const READ_BYTES: usize = 256 * 1024;
-/// A buffer serves further reads while it has this much room.
+/// A read buffer is reused while it has this much free space.
 const LEAST_READ_BYTES: usize = 64 * 1024;
-/// A larger frame waits for free memory, for this long. Raft sends it again if the connection ends.
+/// A frame above this size has to wait for free memory.
 const LARGE_FRAME_BYTES: usize = 8 << 20;
+/// How long a large frame waits for memory. The connection then ends, and Raft sends the frame again.
 const LARGE_FRAME_WAIT: Duration = Duration::from_secs(5);
 /// Backlog of connections for the gRPC server.
 const RPC_BACKLOG: usize = 16;
@@ -37,7 +38,8 @@ const RPC_BACKLOG: usize = 16;
 const GRPC_PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Time limit for the handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a TLS handshake keeps its place while other connections wait for one. Nodes give up on a connection after 2 s.
+/// How long a TLS handshake keeps its slot while other connections wait for one. Nodes give up on a connection after 2
+/// s.
 const TLS_GRACE: Duration = Duration::from_millis(250);
 /// Interval between checks for the first bytes of a connection.
 const PEEK_INTERVAL: Duration = Duration::from_millis(5);
@@ -67,8 +69,8 @@ pub(super) async fn listen(socket: TcpListener, port: PeerPort) {
     }
 }
 
-/// Finds out the protocol of a connection, and serves it as a stream of frames or as gRPC. It counts as a stranger, whose place a
-/// new connection may take, until its handshake has arrived.
+/// Detects the protocol of a connection, and serves it as a stream of frames or as gRPC. Until its handshake has
+/// arrived, a new connection may evict it.
 async fn serve_connection(
     stream: TcpStream,
     source: SocketAddr,
@@ -108,7 +110,7 @@ async fn pass_to_grpc(
     handshake_step(&stranger, connection.first_request()).await.inspect_err(|_| connection.end_now())
 }
 
-/// Runs a step of the handshake, unless it takes too long or a new connection needs the place of this one.
+/// Runs a step of the handshake, unless it times out or a new connection evicts this one.
 async fn handshake_step<T>(stranger: &Stranger, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     tokio::select! {
         biased;

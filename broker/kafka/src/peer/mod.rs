@@ -40,7 +40,7 @@ use self::tls::PeerTls;
 
 /// How often a node without a cluster asks its peers.
 const FORMATION_INTERVAL: Duration = Duration::from_millis(50);
-/// How often it logs what it is waiting for.
+/// How often a node without a cluster logs what it is waiting for.
 const FORMATION_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A connection is closed when the other side has acknowledged nothing for this long. Otherwise, after a network
@@ -141,8 +141,8 @@ impl PeerPort {
         self.has_had_peers.load(Ordering::Acquire)
     }
 
-    /// Whether a node of another cluster may stop this one. Without logins, anybody can do worse at the port for
-    /// clients.
+    /// Whether a node of another cluster is trusted to stop this one: it has a certificate, or clients need no
+    /// authentication, so anybody could do worse anyway.
     fn trusts(&self, has_certificate: bool) -> bool {
         has_certificate || !self.requires_logins
     }

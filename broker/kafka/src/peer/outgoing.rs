@@ -21,7 +21,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const REJECTED_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Frames that have waited longer for a connection are dropped.
 const MAX_FRAME_AGE: Duration = Duration::from_secs(2);
-/// How often to check whether a connection delivers.
+/// How often to check whether the other node receives the bytes sent on a connection.
 const ARRIVAL_CHECK: Duration = Duration::from_millis(1500);
 /// How often to check whether DNS has the new address of a node.
 const DNS_CHECK: Duration = Duration::from_millis(500);

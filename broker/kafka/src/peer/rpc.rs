@@ -82,7 +82,7 @@ impl PeerClients {
         }
     }
 
-    /// Returns the way to a node.
+    /// Returns the dialer that connects to a node.
     pub(super) fn dialer(&self, node_id: i32) -> Option<Arc<Dialer>> {
         self.channels.read().get(&node_id).map(|(dialer, _)| Arc::clone(dialer))
     }

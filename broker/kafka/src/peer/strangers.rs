@@ -15,22 +15,22 @@ use tokio::time::Instant;
 
 use super::limits::{FLOOD_TIME, SILENCE_GRACE};
 
-/// One such connection. Dropping it frees its place.
+/// A connection on the peer port that has not identified itself yet. Dropping it frees its slot.
 pub(super) struct Stranger {
     pub(super) socket: Socket,
     pub(super) has_spoken: AtomicBool,
     address: IpAddr,
 }
 
-/// All of them.
+/// The connections on the peer port that have not identified themselves yet.
 #[derive(Default)]
 pub(super) struct Strangers {
-    /// The oldest is first.
+    /// The admitted connections, oldest first.
     admitted: Vec<Weak<Stranger>>,
     crowding: Option<Crowding>,
 }
 
-/// When new connections first and last found no room.
+/// When new connections first and last found no free slot.
 #[derive(Clone, Copy)]
 struct Crowding {
     first: Instant,
@@ -38,7 +38,7 @@ struct Crowding {
 }
 
 impl Strangers {
-    /// Waits for a place.
+    /// Waits for a free slot for an unidentified connection.
     pub(super) async fn admit(&mut self, budget: &Arc<Budget>, address: IpAddr) -> Arc<Stranger> {
         let socket = match budget.socket(PortKind::Peers).now_or_never() {
             Some(socket) => socket,
@@ -59,7 +59,7 @@ impl Strangers {
         stranger
     }
 
-    /// Returns how long the port has been crowded.
+    /// Records that a new connection found no free slot, and returns how long that has been so.
     fn note_crowding(&mut self) -> Duration {
         let now = Instant::now();
         let first =
@@ -68,7 +68,8 @@ impl Strangers {
         now - first
     }
 
-    /// Prefers an address with more than a quarter of all places, then silence, then age.
+    /// Chooses the connection to evict. It prefers an address with more than a quarter of all slots, then a connection
+    /// that has sent nothing, then the oldest.
     fn least_likely_node(&self) -> Option<Arc<Stranger>> {
         let mut strangers: Vec<Arc<Stranger>> = self.admitted.iter().filter_map(Weak::upgrade).collect();
         let mut places: BTreeMap<IpAddr, usize> = BTreeMap::new();

@@ -67,7 +67,8 @@ impl SenderIds {
         self.ids.as_deref()
     }
 
-    /// Returns the ids by this list of nodes, which may have changed since the TLS handshake.
+    /// Recomputes the ids that the certificate allows from this list of nodes, which may have changed since the TLS
+    /// handshake.
     pub(super) fn among(mut self, listed: &BTreeMap<i32, String>) -> Self {
         if let Some(certificate) = &self.certificate {
             self.ids = Some(nodes_named_by(certificate, &peer_addresses(listed)).into());
@@ -109,7 +110,7 @@ impl ConnectionHandle {
         self.state.requested.notify_one();
     }
 
-    /// Completes when the first such request has arrived.
+    /// Completes when the first gRPC request for the peer service has arrived.
     pub(super) async fn first_request(&self) -> io::Result<()> {
         self.state.requested.notified().await;
         Ok(())

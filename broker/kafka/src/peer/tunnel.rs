@@ -25,10 +25,10 @@ pub(super) struct TunnelRequest {
     principal: String,
     #[prost(string, tag = "2")]
     address: String,
-    /// Whether [`TunnelGroups`] follow the welcome. They do not fit into a hello.
+    /// Whether [`TunnelGroups`] follow the handshake. They do not fit into its first message.
     #[prost(bool, tag = "3")]
     has_groups: bool,
-    /// Whether the caller may be in further groups.
+    /// Whether the caller may be in further groups that its token does not list.
     #[prost(bool, tag = "4")]
     lacks_groups: bool,
     #[prost(string, optional, tag = "5")]

@@ -20,7 +20,7 @@ use super::transport::Transport;
 /// The caller that a connection acts for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Delegation {
-    /// As in `User:orders`.
+    /// The caller's principal, such as `User:orders`.
     pub principal: String,
     pub name: Option<String>,
     pub address: SocketAddr,
@@ -60,7 +60,7 @@ impl Delegation {
     }
 }
 
-/// A running node, which serves such connections.
+/// A running node, which serves the Kafka connections that act for HTTP callers.
 #[derive(Clone)]
 pub struct Delegate {
     pub shell: Arc<Shell>,

@@ -1,4 +1,4 @@
-//! Turns clients away without the help of their tasks, whose threads may all wait for a disk.
+//! Disconnects clients without the help of their tasks, whose threads may all wait for a disk.
 
 use std::io;
 use std::net::{Shutdown, SocketAddr};
@@ -10,7 +10,7 @@ use socket2::Socket;
 
 use super::limits::LISTEN_BACKLOG;
 
-/// Listeners whose clients are turned away.
+/// Listeners whose clients are disconnected.
 #[derive(Default)]
 pub struct ClosedPorts {
     listeners: Vec<Socket>,
@@ -37,7 +37,8 @@ impl ClosedPorts {
         Ok(Self { listeners })
     }
 
-    /// Closes the connections that have arrived since. The kernel completes them, and their clients would wait for an answer.
+    /// Closes the connections that have arrived since the last call. The kernel completes their TCP handshake, and
+    /// their clients would wait for a response.
     pub fn turn_away(&self) {
         for listener in &self.listeners {
             for _ in 0..LISTEN_BACKLOG {

@@ -40,7 +40,7 @@ pub(crate) enum LoginError {
     Malformed(&'static str),
     #[error("{0}")]
     Token(String),
-    /// The client has only confirmed that it got the answer before.
+    /// The client has only acknowledged the earlier rejection of its token.
     #[error("the token was rejected")]
     RejectedBefore,
 }

@@ -55,7 +55,7 @@ pub(super) enum HandshakeError {
     Proxy(ProxyError),
     #[error("too many requests without a login")]
     TooManyRequests,
-    /// The log has the reason already.
+    /// The login failed, and the reason is already logged.
     #[error("the login failed")]
     Login,
     #[error("{0}")]
@@ -66,9 +66,10 @@ pub(super) enum HandshakeError {
 pub struct Entrance {
     certificate: Option<Arc<Certificate>>,
     login: Option<LoginSettings>,
-    /// Connections whose clients are not known yet, the oldest of each address first. Each ends when it is notified.
+    /// Connections whose handshake or login is unfinished, by address, oldest first. Notifying one closes it.
     unfinished: Mutex<BTreeMap<IpAddr, VecDeque<Arc<Notify>>>>,
-    /// When the log got the reason of a closed connection: a client that cannot connect tries again all the time.
+    /// When each reason for closing a connection was last logged for an address. Clients that cannot connect retry all
+    /// the time.
     reported: Mutex<HashMap<(IpAddr, String), Instant>>,
 }
 
@@ -200,7 +201,8 @@ async fn enter(
     Ok((stream, session))
 }
 
-/// Closing a socket with unread bytes resets it, and clients then leave out their hint that the port may lack TLS.
+/// Closes a socket gracefully. Unread bytes would reset it, and clients would then omit their hint that the port may
+/// lack TLS.
 async fn close_in_order(mut stream: ClientSocket) -> io::Result<()> {
     stream.shutdown().await?;
     tokio::io::copy(&mut stream.take(HANDSHAKE_BYTES as u64), &mut tokio::io::sink()).await.map(drop)
@@ -250,8 +252,8 @@ struct Unfinished<'a> {
 }
 
 impl<'a> Unfinished<'a> {
-    /// Returns nothing if there are too many. Where one address has more of them than this one, its oldest makes room, so that no
-    /// client keeps others out.
+    /// Registers an unfinished connection, or returns `None` if there are too many. If another address has more of
+    /// them, its oldest is evicted instead, so that no client keeps others out.
     fn start(entrance: &'a Entrance, address: IpAddr) -> Option<Self> {
         let address = counted_as(address);
         let mut unfinished = entrance.unfinished.lock();
@@ -288,7 +290,8 @@ impl Drop for Unfinished<'_> {
     }
 }
 
-/// A socket that gives out only so many bytes until the handshake is finished: `rustls` limits each message, but not their number.
+/// A socket that yields a limited number of bytes until the handshake is finished: `rustls` limits each message, but
+/// not their number.
 pub(super) struct BoundedStream {
     socket: ClientSocket,
     left: Option<usize>,

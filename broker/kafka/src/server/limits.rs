@@ -2,58 +2,63 @@
 
 use std::time::Duration;
 
-/// Requests of one connection that may be pending. Further requests wait until one is answered. librdkafka sends one batch in
-/// a request, and needs so many to fill the next flush of a slow disk during the current one.
+/// Requests of one connection that may be pending. Further requests wait until one is answered. librdkafka sends one
+/// batch in a request, and needs this many to fill the next flush of a slow disk during the current one.
 pub(super) const PENDING_REQUESTS: usize = 384;
 /// Finished response bytes of one connection. While more are unsent, its next request waits.
 pub(super) const UNSENT_RESPONSE_BYTES: usize = 1 << 20;
-/// The space for a connection that fills a read of `READ_BYTES`. Batches of one read share a write.
+/// The size of the read buffer for a connection that fills a read of `READ_BYTES`. Batches of one read share a write.
 pub(super) const WIDE_READ_BYTES: usize = 256 * 1024;
-/// Such a connection keeps its buffer for the next request, unless it has grown for one that is larger than this.
+/// A busy connection keeps its read buffer for the next request, unless the buffer has grown beyond this size.
 pub(super) const REUSED_BUFFER_BYTES: usize = 2 << 20;
 /// Response bytes of one connection that are gathered for one write.
 pub(super) const WRITE_BATCH_BYTES: usize = 64 << 20;
 /// A connection is closed when the client sends less than [`READ_STALL_BYTES`] of its request in this time.
 pub const READ_STALL: Duration = Duration::from_secs(15);
-/// 64 bytes per second: slower than any real link, but faster than a client that only wants to block a connection.
+/// The least bytes of an incomplete request that must arrive within [`READ_STALL`]. That is 64 bytes per second: slower
+/// than any real link, but faster than a client that only wants to block a connection.
 pub const READ_STALL_BYTES: usize = 64 * 15;
 /// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.
 pub const MEMORY_WAIT: Duration = Duration::from_secs(5);
-/// Connections that may wait for that while memory is short. Further ones are closed.
+/// How many connections may wait for request memory while memory is short. Further ones are closed.
 pub(super) const MEMORY_WAITERS: usize = 512;
 /// How long a request that is larger than its pool waits for the other such requests. Clients give up after this time.
 pub(super) const LARGE_REQUEST_WAIT: Duration = Duration::from_secs(30);
-/// How long a connection beyond the limits may take to show that it comes from the command line, and after which time a new
-/// connection may take its place.
+/// How long a connection beyond the limits may take to show that it comes from the command line.
 pub(super) const OPERATOR_WAIT: Duration = Duration::from_secs(1);
+/// After this time, a new connection may evict one beyond the limits that has not identified itself.
 pub(super) const OPERATOR_GRACE: Duration = Duration::from_millis(250);
 /// A connection's empty buffer is freed after this time.
 pub(super) const IDLE_BUFFER: Duration = Duration::from_secs(1);
-/// Time limits for the first byte, and for the whole TLS handshake and login of a client. Clients give up after 10 to 30 s.
+/// Time limit for the first byte of a client's handshake.
 pub(super) const FIRST_BYTE_TIME: Duration = Duration::from_secs(5);
+/// Time limit for the whole TLS handshake and login of a client. Clients give up after 10 to 30 s.
 pub const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// Largest TLS handshake, including the client's certificates.
 pub(super) const HANDSHAKE_BYTES: usize = 64 * 1024;
-/// Largest request before a client has logged in, and how many it may send: twice the longest login.
+/// Largest request before a client has logged in.
 pub(super) const LOGIN_REQUEST_BYTES: usize = 16 * 1024;
+/// How many requests a client may send before it has logged in: twice the longest login.
 pub(super) const LOGIN_REQUESTS: usize = 12;
 /// Largest login request with a token, which is longer than a password: the largest token plus room for the rest.
 pub(super) const TOKEN_REQUEST_BYTES: usize = highwater_keystore::tokens::TOKEN_BYTES + LOGIN_REQUEST_BYTES;
-/// Requests with a token above this size that a node reads at the same time. Further ones wait.
+/// A login request with a token counts as large above this size.
 pub(super) const LARGE_TOKEN_BYTES: usize = 64 * 1024;
+/// How many large login requests a node reads at the same time. Further ones wait.
 pub(super) const LARGE_TOKENS: usize = 2 * HANDSHAKES_PER_ADDRESS;
-/// How long a client has to log in again once the node reads from it, if the node did not when its session ended.
+/// The extra time for re-authentication if the node was not reading from the client when its session expired.
 pub(super) const LOGIN_GRACE: Duration = Duration::from_secs(2);
 /// Shortest time between two logins of a connection.
 pub(super) const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a connection stays open after a failed login.
 pub(super) const FAILED_LOGIN_DELAY: Duration = Duration::from_millis(100);
-/// Unfinished TLS handshakes and logins of a listener, in total and from one address. Each needs about 20 KiB.
+/// Most unfinished TLS handshakes and logins of a listener. Each needs about 20 KiB.
 pub(super) const HANDSHAKES: usize = 1024;
+/// Most unfinished TLS handshakes and logins from one address.
 pub(super) const HANDSHAKES_PER_ADDRESS: usize = 64;
-/// How often the log gets the same reason for closing connections of an address before their first request, and how many it tells
-/// apart.
+/// How often the same reason for closing an address's connections before their first request is logged.
 pub const REJECTION_INTERVAL: Duration = Duration::from_secs(60);
+/// How many pairs of an address and a reason for closing are remembered, to limit their log lines.
 pub(super) const REJECTIONS: usize = 1000;
 /// Response bytes that are encrypted at a time.
 pub(super) const TLS_WRITE_BYTES: usize = 64 * 1024;
@@ -65,7 +70,7 @@ pub const STOP_GRACE: Duration = Duration::from_secs(5);
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
 /// How long the greeting of a rejected client is read, so that its connection is not reset.
 pub(super) const CLOSE_TIME: Duration = Duration::from_secs(1);
-/// How long a connection may wait for its PROXY header while new ones need its place.
+/// How long a connection may wait for its PROXY header while new ones need its slot.
 pub(super) const PROXY_GRACE: Duration = Duration::from_secs(1);
 /// The longest PROXY header, with its extensions.
 pub(super) const PROXY_HEADER_BYTES: usize = 4096;

@@ -82,7 +82,8 @@ struct NewConnection {
 }
 
 impl NewConnection {
-    /// The limits of addresses come after the header, or all clients would share those of the load balancer.
+    /// Reads the PROXY header, and then serves the connection. Limits per address apply only after the header, or all
+    /// clients would share those of the load balancer.
     async fn start_after_header(mut self, counted: Socket) {
         counted.yield_after(PROXY_GRACE);
         let client = tokio::select! {
@@ -97,7 +98,7 @@ impl NewConnection {
         }
     }
 
-    /// Serves it in a task of its own, if the limits allow that.
+    /// Serves the connection in a task of its own, if the limits allow that.
     async fn start(self) {
         let Self { stream, address, listener, entrance, shell, mut stopping } = self;
         let (admission, wait) = match admit(&shell, &stream, address) {
@@ -178,7 +179,7 @@ pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) ->
     RemoteClient { address, connection, listener, reached_at: None, has_fetched: false, is_delegated: false }
 }
 
-/// Charges an address for a new connection. Returns how long that has to wait, so that the address keeps to its quota.
+/// Charges a new connection to its address's connection rate quota. Returns how long the connection has to wait.
 fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLimit> {
     let image = shell.image();
     let quota = image.security.quotas.of_address(address, counted_as(address));

@@ -38,7 +38,7 @@ static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 pub(super) struct StartedLogin {
     mechanism: SaslMechanism,
     exchange: SaslExchange,
-    /// After SaslHandshake 0 the client sends its messages without a request around them.
+    /// Whether the client sends raw SASL messages without Kafka's framing, as it does after SaslHandshake version 0.
     is_bare: bool,
     /// The user whose session is renewed.
     renews: Option<String>,
@@ -62,7 +62,7 @@ pub(super) struct FailedLogin {
 }
 
 impl FailedLogin {
-    /// Tells the operator what the client does not learn.
+    /// Reports the failed login with its reason, which the client does not learn.
     pub(super) fn report(&self, shell: &Shell, client: RemoteClient) {
         if let LoginError::RejectedBefore = self.reason {
             return;
@@ -220,7 +220,7 @@ async fn write(stream: &mut Transport, response: Response) -> Result<(), Handsha
     Ok(())
 }
 
-/// Reads one request, and nothing beyond it. A large one comes with its place, which is held until it is answered.
+/// Reads one request, and nothing beyond it. A large one comes with its permit, which is held until it is answered.
 async fn read_frame(
     stream: &mut Transport,
     limit: usize,
@@ -337,7 +337,7 @@ fn authenticate_request(frame: BytesMut) -> Result<(Option<RequestHeader>, Bytes
     Ok((Some(header), request.auth_bytes))
 }
 
-/// `session_time` tells the client when to log in again.
+/// Encodes the broker's next SASL message. `session_time` tells the client when to authenticate again.
 fn reply(header: Option<&RequestHeader>, message: Vec<u8>, session_time: Option<Duration>) -> Response {
     if let Some(header) = header {
         let session_lifetime_ms =
@@ -352,7 +352,7 @@ fn reply(header: Option<&RequestHeader>, message: Vec<u8>, session_time: Option<
     Response { chunks: vec![Chunk::Bytes(frame.freeze())], ..Response::default() }
 }
 
-/// Says the same for every reason.
+/// Returns the response to a failed login. It is the same for every reason.
 fn rejection(header: &RequestHeader, mechanism: SaslMechanism) -> Response {
     let message = format!(
         "Authentication failed during authentication due to invalid credentials with SASL mechanism {}",

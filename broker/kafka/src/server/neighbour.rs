@@ -59,7 +59,7 @@ impl KernelRoute {
     }
 }
 
-/// The number is in network byte order, but printed as if it were in this host's.
+/// Parses an address of `/proc/net/route`. It is in network byte order, but printed as if it were in this host's.
 fn parse_address(hex: &str) -> Option<Ipv4Addr> {
     let bits = u32::from_str_radix(hex, 16).ok()?;
     Some(Ipv4Addr::from(bits.to_ne_bytes()))

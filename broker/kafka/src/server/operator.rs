@@ -1,6 +1,7 @@
 //! Lets the command line in while a node rejects new connections, so that its operator can find and end the cause.
 //!
-//! Applications may run on the same hosts, and would take any reserved place. So only the first request decides, by its client id.
+//! Applications may run on the same hosts, and would take any reserved slot. So only the first request decides, by its
+//! client id.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -62,7 +62,7 @@ pub async fn client_address(stream: &mut TcpStream, balancer: SocketAddr, entran
     }
 }
 
-/// It reads no byte beyond the header, since those belong to TLS or to a request.
+/// Reads the PROXY header, and no byte beyond it, since those belong to TLS or to a request.
 async fn read_header(stream: &mut TcpStream) -> Result<Option<SocketAddr>, ProxyError> {
     let mut start = [0; START_BYTES];
     stream.read_exact(&mut start).await?;

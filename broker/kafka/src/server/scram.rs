@@ -13,7 +13,7 @@ use super::exchange::LoginError;
 /// The first message of a client.
 #[derive(Debug)]
 pub(crate) struct ClientFirst<'a> {
-    /// Says that the client needs no channel binding. Its last message repeats this.
+    /// The GS2 header, which says that the client uses no channel binding. Its last message repeats this.
     header: &'a str,
     /// The message without the header.
     bare: &'a str,
@@ -27,11 +27,11 @@ pub(crate) struct Challenge {
     credential: Credential,
     header: String,
     nonce: String,
-    /// Length of the client's part of it.
+    /// The length of the client's part of the nonce.
     client_nonce_length: usize,
     /// The first messages of both sides, which both sign.
     signed: String,
-    /// Length of the client's part of them.
+    /// The length of the client's first message within `signed`.
     client_length: usize,
 }
 
@@ -183,8 +183,8 @@ mod tests {
 
     const CLIENT_NONCE: &str = "rOprNGfwEbeRWgbNEkqO";
     const NONCE: &str = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
-    /// Each with the client's proof and the broker's signature. The first is the example of RFC 7677, the second the same with
-    /// the other hash.
+    /// Example logins, each with the client's proof and the broker's signature: that of RFC 7677, and the same with
+    /// SHA-512.
     const EXAMPLES: [(ScramMechanism, &str, &str); 2] = [
         (
             ScramMechanism::Sha256,

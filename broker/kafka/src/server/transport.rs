@@ -66,7 +66,7 @@ impl Transport {
         }
     }
 
-    /// Says that the connection ends here and was not cut off, if the socket takes that at once.
+    /// Sends TLS's close notification, if the socket accepts it without waiting.
     pub(super) fn close(&mut self) {
         if let Self::Tls(tls) = self {
             let shutdown = std::pin::pin!(tls.stream.shutdown());
@@ -94,7 +94,7 @@ impl AsyncRead for Transport {
     }
 }
 
-/// A caller of the HTTP port may leave at any time, which is no reason for a warning.
+/// Maps the errors of a disconnected HTTP caller to a connection reset, which causes no warning.
 fn caller_left(error: io::Error) -> io::Error {
     match error.kind() {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe => io::ErrorKind::ConnectionReset.into(),
@@ -108,7 +108,7 @@ struct CopyingWriter<'a, S> {
 }
 
 impl<S: AsyncWrite + Unpin> CopyingWriter<'_, S> {
-    /// Collects small pieces, so that each does not become a TLS record of its own.
+    /// Writes responses. Coalesces small pieces, so that each does not become a TLS record of its own.
     async fn write_all(mut self, responses: Vec<Response>) -> io::Result<usize> {
         let mut written = 0;
         let mut collected: Vec<u8> = Vec::new();
@@ -135,7 +135,8 @@ impl<S: AsyncWrite + Unpin> CopyingWriter<'_, S> {
         Ok(written)
     }
 
-    /// Only ranges in the page cache come here, so reading them does not wait for the disk.
+    /// Copies a range of a file to the stream. Only ranges in the page cache come here, so this does not wait for the
+    /// disk.
     async fn write_slice(&mut self, slice: &Slice, collected: &mut Vec<u8>) -> io::Result<()> {
         let mut at = slice.position;
         while at < slice.end {

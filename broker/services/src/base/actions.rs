@@ -14,7 +14,7 @@ use super::notifiers::Notifiers;
 pub struct Actions {
     /// Whether another produce request has arrived already, and is handled before these actions run.
     pub more_records_follow: bool,
-    /// Replicas that may hold batches back for those requests.
+    /// Replicas that may delay writing their batches until the following produce requests are handled.
     held: Vec<Arc<Replica<DataMachine>>>,
     replies: Vec<DeferredAction>,
     fetches: Vec<Arc<FetchWaiter>>,
@@ -25,10 +25,10 @@ pub struct Actions {
     calls: bool,
 }
 
-/// The actions that cost the same for one input as for many.
+/// The actions that several inputs can share: writing delayed batches, waking the flusher, and sending to peers.
 #[derive(Default)]
 pub(super) struct SharedSteps {
-    /// Replicas that hold small batches back for those of other connections.
+    /// Replicas that delay writing small batches, to combine them with those of other connections.
     pub(super) held: Vec<Arc<Replica<DataMachine>>>,
     flusher: Option<Urgency>,
     peers: Vec<i32>,
@@ -56,7 +56,8 @@ impl Actions {
         replica.submit_and_hold(request, clock, self)
     }
 
-    /// Runs the actions of a task that has read an input. Under load, it shares some of them with the next inputs.
+    /// Runs the actions of a task that has read an input. Under load, it batches some of them with those of the next
+    /// inputs.
     pub fn run_gathered(&mut self, notifiers: &Arc<Notifiers>) {
         self.write_held();
         gathering::offer(&mut self.shared, notifiers);
@@ -111,7 +112,7 @@ impl SharedSteps {
         self.take_notices_from(other);
     }
 
-    /// Takes the steps that never block.
+    /// Moves the notifications for the flusher and for peers out of `other`. These never block.
     pub(super) fn take_notices_from(&mut self, other: &mut Self) {
         self.flusher = self.flusher.max(other.flusher.take());
         for node_id in other.peers.drain(..) {

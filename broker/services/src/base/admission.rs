@@ -1,4 +1,4 @@
-//! Lets producers wait while the disk is behind. No other request waits here.
+//! Applies backpressure to producers while the disk is behind. No other request waits here.
 //!
 //! The [disk policy](highwater_storage::policy) plans the size of each round and the shares of the producers.
 
@@ -21,7 +21,7 @@ pub struct Admission {
     notifiers: Arc<Notifiers>,
     pub workers: Arc<Workers>,
     round: RwLock<RunningRound>,
-    /// The producers that have come in this round.
+    /// The number of producers that have asked for admission since the last flush began.
     producers: AtomicU64,
     has_changed: Notify,
     waiting: AtomicUsize,
@@ -32,7 +32,7 @@ pub struct Admission {
 struct RunningRound {
     number: u64,
     plan: Round,
-    /// The node's count of appended bytes when it began.
+    /// The node's count of appended bytes when this round began.
     appended_before: u64,
 }
 
@@ -58,7 +58,7 @@ impl Admission {
         admission
     }
 
-    /// Whether a producer may append so many bytes now. If it does, it has to call [`Share::spend`].
+    /// Whether a producer may append `bytes` now. If it does, it has to call [`Share::spend`].
     pub fn allows(&self, share: &mut Share, bytes: usize) -> bool {
         // The request only learns the new leader, and should not wait for this disk for that.
         if self.node.has_handed_over() {
@@ -106,7 +106,8 @@ impl Admission {
         self.has_changed.notify_waiters();
     }
 
-    /// Wakes producers after work that may have made room. With `flush.mode=os` there are no flushes to begin rounds.
+    /// Wakes waiting producers after background work that may have relieved the disk. With `flush.mode=os`, no flush
+    /// does that.
     pub fn wake(&self) {
         if self.waiting() == 0 {
             return;

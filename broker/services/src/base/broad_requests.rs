@@ -28,14 +28,15 @@ pub struct SharedRequest {
     pub creates_topics: bool,
     pub includes_topic_operations: bool,
     pub includes_cluster_operations: bool,
-    /// The client, if it may not see everything.
+    /// The client whose permissions filter the response. `None` if it may see everything.
     pub viewer: Option<Viewer>,
 }
 
 /// The queue of broad requests.
 pub struct BroadRequests {
     thread: Arc<Pool>,
-    /// Held while the groups or transactions of this node are collected. That waits for replicas, so it does not take the thread.
+    /// Lets one request at a time collect this node's groups or transactions. That waits for replicas, so it does not
+    /// hold the thread for broad requests.
     listing: Arc<Pool>,
     memory: Arc<Pool>,
     /// Responses whose computation has not started. Equal requests share them, so no response is older than its
@@ -50,13 +51,14 @@ impl BroadRequests {
         Self { thread, listing, memory: Arc::clone(&budget.responses), shared_responses: Mutex::default() }
     }
 
-    /// Runs the work once no other broad request is running. It gets the memory for its response, and has to correct the amount.
+    /// Runs the work once no other broad request is running. The work gets a memory permit for its response, and has to
+    /// resize it.
     pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
         let (_thread, memory) = self.turn(&self.thread, party).await;
         tokio::task::block_in_place(|| work(memory))
     }
 
-    /// Like [`Self::run`], for work that collects a list from all coordinators.
+    /// Runs work that collects a list from all coordinators, once no other such work is running.
     pub async fn run_listing<F: Future>(&self, party: Party, work: impl FnOnce(Permit) -> F) -> F::Output {
         let (_listing, memory) = self.turn(&self.listing, party).await;
         work(memory).await
@@ -94,7 +96,7 @@ impl BroadRequests {
         awaited
     }
 
-    /// Waits for a place and for memory, and never holds the first while it waits for the second.
+    /// Waits for a slot and for response memory, and never holds the slot while it waits for the memory.
     async fn turn(&self, places: &Arc<Pool>, party: Party) -> (Permit, Permit) {
         loop {
             let place = places.take(party, 1).await;

@@ -1,7 +1,8 @@
 //! What all listeners share: file descriptors, memory for requests, and the time that a connection may be idle.
 //!
-//! Each accepted connection has a [`Socket`]. One that works for a client also has a [`Claim`], and the others may be closed to make
-//! room. There are more sockets than claims, so a probe and an operator always find one, and the port for peers has sockets of its own.
+//! Each accepted connection has a [`Socket`]. One that works for a client also has a [`Claim`], and the others may be
+//! closed for new ones. There are more sockets than claims, so a probe and an operator always find one, and the port
+//! for peers has sockets of its own.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -22,18 +23,18 @@ use super::limits::{
 use super::memory::{self, available_bytes, scaled};
 use super::sharing::{Hold, Pool, Pools, Sizing};
 
-/// The budget of one node.
+/// A node's limits for connections and their memory, which all listeners share.
 pub struct Budget {
     pub pools: Pools,
-    /// `queued.max.request.bytes`
+    /// Memory for requests in progress: `queued.max.request.bytes`.
     pub memory: Arc<Pool>,
     /// Large responses on the Kafka port, from before they are built until they are written.
     pub responses: Arc<Pool>,
     /// Memory for decompressing and compressing batches.
     pub(super) heavy_memory: Arc<Pool>,
-    /// The connections that may have a larger buffer.
+    /// Limits how many connections have a large read buffer at a time.
     pub wide_reads: Arc<Pool>,
-    /// The HTTP requests that may read a body which is not small, while memory is short.
+    /// Limits how many HTTP requests read a large body at a time while memory is short.
     pub http_bodies: Arc<Pool>,
     /// `connections.max.idle.ms`
     pub max_idle: Duration,
@@ -53,7 +54,7 @@ pub struct Budget {
 pub enum PortKind {
     Kafka,
     Http,
-    /// Only until the other end has shown that it is a node.
+    /// The peer port. A connection counts here only until the other end has shown that it is a node.
     Peers,
 }
 
@@ -73,14 +74,14 @@ impl ConnectionLimits {
     }
 }
 
-/// The lowest of the limits that count connections.
+/// The lowest limit on the number of connections, and where it comes from.
 pub struct CountLimit {
     pub count: usize,
-    /// What an operator can raise.
+    /// The name of the setting or system limit that an operator can raise.
     pub source: &'static str,
 }
 
-/// The limit that a new claim would exceed.
+/// The limit that a new client connection or HTTP request would exceed.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionLimit {
     #[error("{0} are open, the limit set by max.connections")]
@@ -116,9 +117,10 @@ struct SocketUsage {
 #[derive(Default)]
 struct Sockets {
     open: usize,
-    /// The sockets that may be closed to make room, keyed by the earliest time for that and by the socket's number.
+    /// The sockets that may be closed for new connections, keyed by the earliest time for that and by the socket's
+    /// number.
     closable: BTreeMap<(Instant, u64), Arc<Notify>>,
-    /// When a new connection last found no room.
+    /// When a new connection last had to wait for a free slot.
     crowded: Option<Instant>,
 }
 
@@ -129,7 +131,7 @@ impl SocketUsage {
 }
 
 impl Budget {
-    /// `request_bytes` is `queued.max.request.bytes`, if that is set.
+    /// Creates the budget. `request_bytes` is `queued.max.request.bytes`, if that is set.
     pub fn new(request_bytes: Option<usize>, max_idle: Duration) -> Arc<Self> {
         let pools = Pools::default();
         let requests = request_bytes.map_or(Sizing::Clients { full_bytes: REQUEST_BYTES }, Sizing::Fixed);
@@ -155,7 +157,7 @@ impl Budget {
         self.node.get_or_init(|| Arc::downgrade(node));
     }
 
-    /// Counts a connection, as soon as there is room for it. Closes others that do no work, if it has to.
+    /// Waits for a free connection slot and takes it. Closes connections that do no work, if it has to.
     pub async fn socket(self: &Arc<Self>, port: PortKind) -> Socket {
         loop {
             let mut closed = pin!(self.socket_closed.notified());
@@ -202,7 +204,8 @@ impl Budget {
         Some(Socket { budget, port, number, closable_from: Mutex::new(None), wanted: Arc::default() })
     }
 
-    /// Whether a new connection of a client waits for room. Connections that are never idle then have to close after an answer.
+    /// Whether a new client connection waits for a free slot. Connections that are never idle then have to close after
+    /// a response.
     pub fn is_crowded(&self) -> bool {
         self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * ROOM_CHECK)
     }
@@ -212,7 +215,7 @@ impl Budget {
         *self.closed_for_memory_at.lock() = Some(Instant::now());
     }
 
-    /// Whether that has happened so recently that health reports it.
+    /// Whether a connection was closed for lack of memory so recently that health reports it.
     pub fn has_closed_for_memory(&self) -> bool {
         self.closed_for_memory_at.lock().is_some_and(|at| at.elapsed() < REFUSAL_WARNING)
     }
@@ -283,7 +286,7 @@ impl Budget {
         Ok((claim, self.socket(PortKind::Http).await))
     }
 
-    /// Whether HTTP callers use less than half of their claims, and memory is free.
+    /// Whether HTTP requests use less than half of their limit, and memory is free.
     pub fn has_plenty_for_http(&self) -> bool {
         self.usage.lock().http_claims < self.http_limit() / 2 && !memory::current().is_short()
     }
@@ -293,7 +296,8 @@ impl Budget {
         (self.http_limit() / 2).clamp(2, PUSH_REQUESTS)
     }
 
-    /// HTTP callers get at most half of the claims, so that they cannot keep Kafka clients out.
+    /// Returns the limit for HTTP requests in progress: at most half of all client connections, so that they cannot
+    /// keep Kafka clients out.
     fn http_limit(&self) -> usize {
         (self.descriptors.connections() / 2).min(HTTP_REQUESTS)
     }
@@ -326,7 +330,7 @@ pub struct Socket {
 }
 
 impl Socket {
-    /// Lets a new connection take the place of this one after some time. Its task then has to wait for [`Self::displaced`].
+    /// Lets a new connection evict this one after `time`. Its task then has to wait for [`Self::displaced`].
     pub fn yield_after(&self, time: Duration) {
         self.set_closable_from(Some(Instant::now() + time));
     }
@@ -336,7 +340,7 @@ impl Socket {
         self.set_closable_from(None);
     }
 
-    /// Completes when this connection has to close, because a new one needs its place.
+    /// Completes when this connection has to close, because a new one needs its slot.
     pub async fn displaced(&self) {
         loop {
             self.wanted.notified().await;
@@ -375,7 +379,7 @@ pub struct Claim {
 }
 
 enum Holder {
-    /// A connection between two nodes has no address.
+    /// A client's connection or request. It has no address if it is a tunnel between two nodes.
     Client {
         port: PortKind,
         address: Option<IpAddr>,

@@ -10,7 +10,8 @@ use parking_lot::Mutex;
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 
-/// How many ends of credentials a node remembers while clocks disagree. Beyond that, the earliest ones expire.
+/// How many expiry times of credentials a node remembers while the nodes' clocks disagree. Beyond that, the earliest
+/// ones expire.
 const DISPUTED_ENDS: usize = 10_000;
 
 /// Reads the clocks.
@@ -18,7 +19,8 @@ const DISPUTED_ENDS: usize = 10_000;
 pub struct Clocks {
     started: Instant,
     majority_time: Arc<MajorityTime>,
-    /// The ends of the credentials that this node has issued while clocks disagreed, each also by the monotonic clock.
+    /// The expiry times of the credentials that this node has issued while clocks disagreed, mapped to the same moments
+    /// on the monotonic clock.
     disputed_ends: Arc<Mutex<BTreeMap<i64, Monotonic>>>,
 }
 
@@ -29,7 +31,8 @@ impl Default for Clocks {
 }
 
 impl Clocks {
-    /// Returns the time that corrects all readings, for the node to keep up to date.
+    /// Returns the correction by which all readings follow the clocks of the majority of nodes. The node keeps it up to
+    /// date.
     pub fn majority_time(&self) -> Arc<MajorityTime> {
         Arc::clone(&self.majority_time)
     }
@@ -45,8 +48,8 @@ impl Clocks {
         self.majority_time.correct(now, Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)))
     }
 
-    /// Returns the end of a new credential, in ms since 1970. While clocks disagree, it counts from the earliest one, so that the
-    /// credential does not last too long whichever is right.
+    /// Returns the expiry time of a new credential, in ms since 1970. While the nodes' clocks disagree, it counts from
+    /// the earliest clock, so that the credential does not last too long whichever is right.
     pub fn end_after(&self, lifetime: Duration) -> i64 {
         let clock = self.read();
         let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
@@ -61,8 +64,8 @@ impl Clocks {
         ends_ms
     }
 
-    /// Returns how long a credential is still valid. While clocks disagree, that goes by the latest one. But then nobody
-    /// could log in, so a credential that this node has issued meanwhile goes by the monotonic clock.
+    /// Returns how long a credential is still valid. While the nodes' clocks disagree, the latest clock decides. That
+    /// would expire every new login, so credentials that this node has issued meanwhile use the monotonic clock.
     pub fn time_until(&self, ends_ms: i64) -> Duration {
         let clock = self.read();
         let mut left_ms = u64::try_from(ends_ms.saturating_sub(clock.wall.0)).unwrap_or(0);
@@ -74,7 +77,8 @@ impl Clocks {
         Duration::from_millis(left_ms)
     }
 
-    /// Returns the time as certificates count it. A disputed clock must not lock out the nodes that could outvote it.
+    /// Returns the time since 1970 for checking certificates. A disputed clock must not lock out the nodes that could
+    /// outvote it.
     pub(crate) fn since_1970(&self) -> Duration {
         Duration::from_millis(self.read().best_guess().0.max(0).unsigned_abs())
     }

@@ -71,7 +71,7 @@ pub struct Metrics {
     clients: Mutex<BTreeMap<ClientKind, i64>>,
     /// Logins, by mechanism and outcome.
     logins: Mutex<BTreeMap<(&'static str, &'static str), u64>>,
-    /// For how long clients were stopped, by quota.
+    /// The total time for which clients were throttled, by quota.
     throttled: Mutex<BTreeMap<&'static str, Duration>>,
 }
 
@@ -160,7 +160,7 @@ impl Metrics {
         }
     }
 
-    /// Returns how many responses to a key were timed, and their total time in microseconds.
+    /// Returns how many responses of an API were timed, and their total latency in microseconds.
     pub fn responses(&self, key: ApiKey) -> (u64, u64) {
         let Some((_, histogram)) = self.requests.get(&key) else { return (0, 0) };
         let count = histogram.buckets.iter().map(|bucket| bucket.load(Ordering::Relaxed)).sum();

@@ -5,11 +5,13 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 
 use super::platform;
 
-/// The reserve is an eighth of the limit, within these bounds.
+/// The least file descriptors that are reserved. The reserve is an eighth of the process's limit.
 const MIN_RESERVED: usize = 64;
+/// The most file descriptors that are reserved.
 const MAX_RESERVED: usize = 1024;
-/// Bounds for the number of segment files that stay open.
+/// Lower bound for the number of segment files that may stay open.
 const MIN_SEGMENT_FILES: usize = 64;
+/// Upper bound for the number of segment files that may stay open.
 const MAX_SEGMENT_FILES: usize = 65_536;
 
 /// Raises the limit of open files as far as allowed: each partition keeps one or two files open.
@@ -48,7 +50,8 @@ impl Descriptors {
         (self.limit - self.limit / 4).saturating_sub(self.reserved())
     }
 
-    /// Returns how many connections of the reserve are for probes. As many are for peers that have not said who they are.
+    /// Returns how many connections are reserved for health checks. The same number is reserved for peers that have not
+    /// identified themselves yet.
     pub(crate) fn spare(self) -> usize {
         self.reserved() / 8
     }

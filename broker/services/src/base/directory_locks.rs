@@ -51,7 +51,7 @@ pub fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<V
     Ok(locks)
 }
 
-/// A start would move the journal to a mistyped path without a word.
+/// Rejects a `log.journal.dir` that is probably a mistake, because a start would silently move the journal there.
 fn check_journal_dir(root: &Path, dir: &Path) -> io::Result<()> {
     let mistake = match dir.try_exists() {
         _ if dir.starts_with(OsDisk.real_path(&OsDisk.real_path(root).join("logs"))) => {

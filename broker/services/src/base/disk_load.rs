@@ -7,11 +7,11 @@ use std::time::Duration;
 use highwater_storage::disk_queue::{DiskQueue, DiskWork};
 use parking_lot::Mutex;
 
-/// The samples of 10 s.
+/// How many samples of the disk's load are kept: those of 10 s.
 const SAMPLES: usize = 200;
-/// The disk is the limit if it was behind in this share of them.
+/// The disk counts as the bottleneck if it was behind in this share of the samples.
 const LIMIT_SHARE: f64 = 0.8;
-/// Work with a smaller share of the disk's time is not named.
+/// The warning about a saturated disk names only work that takes at least this share of the disk's time.
 const NAMED_SHARE: f64 = 0.1;
 
 /// The recent samples, oldest first.

@@ -9,11 +9,12 @@ use parking_lot::{Condvar, Mutex};
 
 /// How long entries that can wait are gathered while the node is busy.
 const GATHER_TIME: Duration = Duration::from_millis(4);
-/// A node is busy above this many writes per window.
+/// Above this many writes in [`BUSY_WINDOW`], a node counts as busy and batches the flushes that can wait.
 const BUSY_WRITES: usize = 100;
+/// The period in which writes are counted to tell whether a node is busy.
 const BUSY_WINDOW: Duration = Duration::from_millis(20);
 
-/// Sleeps until the wait is over.
+/// Delays a flush so that more bytes can join it, until `wait` is over.
 pub fn let_flush_grow(wait: GrowthWait, queued_bytes: impl Fn() -> usize) {
     let started = Instant::now();
     let mut bytes = queued_bytes();

@@ -1,7 +1,8 @@
 //! Lets the inputs that wait for a worker share their next steps: one write for each busy partition, one for each peer, and one flush.
 //!
-//! The first input after a worker's rest takes its steps at once, so an idle node waits for nothing. A further one shows that there
-//! is a queue. Its steps join a *round*, which a task ends once the queue brings no more of them, or after [`GATHER_TIME`].
+//! The first input after a worker was idle takes its steps at once, so an idle node waits for nothing. A further one
+//! shows that there is a queue. Its steps join a *round*, which a task ends once the queue brings no more of them, or
+//! after [`GATHER_TIME`].
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -15,34 +16,34 @@ use super::limits::GATHER_TIME;
 use super::notifiers::Notifiers;
 
 thread_local! {
-    /// Whether this worker has taken steps since it last had nothing to do.
+    /// Whether this worker has handled an input since it was last idle, which shows that inputs queue up.
     static HAS_QUEUE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The steps that wait for the end of a round.
+/// Collects the writes and notifications of several inputs, to run them as one batch.
 #[derive(Default)]
 pub(crate) struct Gathering(Mutex<Round>);
 
 #[derive(Default)]
 struct Round {
     steps: SharedSteps,
-    /// When a task was started to end it. `None` while no task looks after it.
+    /// When a task was started to run this batch. `None` while there is no such task.
     started: Option<Instant>,
-    /// Whether an input has joined since that task last looked.
+    /// Whether an input has joined the batch since its task last checked.
     has_grown: bool,
 }
 
-/// Call it whenever a worker wakes up.
+/// Notes that this worker was idle. Call it whenever a worker wakes up.
 pub(crate) fn note_rest() {
     HAS_QUEUE.set(false);
 }
 
-/// Whether the steps of the current input will join a round.
+/// Whether this worker has a backlog, so that the current input's writes and notifications will be batched.
 pub(super) fn has_queue() -> bool {
     HAS_QUEUE.get()
 }
 
-/// Takes over the steps of an input, unless it is the first since this worker's rest.
+/// Adds an input's writes and notifications to the batch, unless it is the first input since this worker was idle.
 pub(super) fn offer(steps: &mut SharedSteps, notifiers: &Arc<Notifiers>) {
     if steps.is_empty() || !HAS_QUEUE.replace(true) {
         return;
@@ -62,7 +63,7 @@ pub(super) fn offer(steps: &mut SharedSteps, notifiers: &Arc<Notifiers>) {
     }
 }
 
-/// Ends a round whose task waits behind a blocked write. Call it now and then.
+/// Runs the batch if its task is stuck behind a blocked write. Call it periodically.
 pub fn end_if_overdue(notifiers: &Arc<Notifiers>, runtime: &Handle) {
     let round = notifiers.gathering.0.lock();
     if !round.steps.is_empty() && round.is_overdue() {

@@ -15,13 +15,13 @@ pub struct HeavyTasks {
 }
 
 impl HeavyTasks {
-    /// `name` is that of its threads in the metrics.
+    /// Creates the pool. `name` labels its threads in the metrics.
     pub fn new(budget: &Budget, name: &'static str) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self { threads: budget.pools.add(name, cores.max(2), Hold::Long), memory: Arc::clone(&budget.heavy_memory) }
     }
 
-    /// Runs the work in the party's turn, once `bytes` of memory are free. Returns `None` if it panicked.
+    /// Runs the work once the caller gets a thread and `bytes` of memory. Returns `None` if it panicked.
     pub async fn run<T: Send + 'static>(
         &self,
         party: Party,
@@ -31,8 +31,8 @@ impl HeavyTasks {
         self.run_with_window(party, bytes, 0, work).await
     }
 
-    /// Like [`Self::run`], for work that also needs the window of a zstd frame. The window counts in the pool, so that
-    /// large ones take turns. The decoder reserves it as it fills.
+    /// Like [`Self::run`], for work that also needs the window of a zstd frame. The window counts in the memory pool,
+    /// so that large ones run one after another. The decoder reserves it as it fills.
     pub async fn run_with_window<T: Send + 'static>(
         &self,
         party: Party,

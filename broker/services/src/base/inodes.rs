@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
-/// Health warns below a tenth of all inodes, within these limits.
+/// Health warns when less than 1/N of all inodes are free.
 const WARNING_PART: u64 = 10;
+/// Lower limit of the number of free inodes at which health warns.
 const LEAST_WARNING: u64 = 200;
+/// Upper limit of the number of free inodes at which health warns.
 const HIGHEST_WARNING: u64 = 100_000;
 
 pub struct Inodes {
@@ -13,13 +15,13 @@ pub struct Inodes {
 }
 
 impl Inodes {
-    /// Returns `None` if the file system of a directory has no fixed number of them.
+    /// Returns the inode counts of a directory's file system, or `None` if it has no fixed number of inodes.
     pub fn of(dir: &Path) -> Option<Self> {
         let counts = rustix::fs::statvfs(dir).ok()?;
         (counts.f_files > 0).then_some(Self { free: counts.f_favail, total: counts.f_files })
     }
 
-    /// Returns a warning if few are left for a directory.
+    /// Returns a warning if the directory's file system has few free inodes.
     pub fn warning(dir: &Path) -> Option<String> {
         let Self { free, total } = Self::of(dir)?;
         let is_low = free < (total / WARNING_PART).clamp(LEAST_WARNING, HIGHEST_WARNING);

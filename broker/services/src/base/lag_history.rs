@@ -13,10 +13,10 @@ const MEASUREMENTS: usize = 120;
 /// A measurement has at most this many pairs of a group and a topic. So the history takes up to 3 MB.
 pub const MOST_SAMPLES: usize = 500;
 
-/// The oldest measurement comes first.
+/// Recent measurements of consumer lag, oldest first.
 #[derive(Default)]
 pub struct LagHistory {
-    /// Each sample has the hash of its group's id, which may be long.
+    /// The samples of each measurement, with a hash in place of the group's id, which may be long.
     measurements: VecDeque<Vec<(u64, LagSample)>>,
     hasher: RandomState,
 }

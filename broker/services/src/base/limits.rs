@@ -8,7 +8,7 @@ pub(crate) const STUCK_FLUSH: Duration = Duration::from_secs(10);
 /// After a write into the page cache that took this long, no write runs directly on a thread that serves connections for a while.
 pub(crate) const SLOW_WRITE: Duration = Duration::from_millis(20);
 pub(crate) const SLOW_WRITE_MEMORY: Duration = Duration::from_millis(250);
-/// The longest time for which the steps of an input wait for those of the inputs behind it.
+/// The longest time for which an input's writes and notifications wait to be batched with those of later inputs.
 pub(crate) const GATHER_TIME: Duration = Duration::from_millis(2);
 /// Number of threads blocked in writes at which all producers wait. The runtime has 512 threads for blocking work.
 pub(crate) const BLOCKED_WRITERS: usize = 128;
@@ -24,31 +24,33 @@ pub const WRITE_YIELD_BYTES: usize = 256 * 1024;
 pub const WRITE_STALL: Duration = Duration::from_secs(30);
 /// Ranges of files of at least this size are sent by sendfile. Below it, copying costs no more.
 pub const SENDFILE_BYTES: usize = 16 * 1024;
-/// While its memory is full, a node still accepts one connection for this much of its limit.
+/// While its memory is full, a node still accepts one connection per this many bytes of its memory limit.
 pub(crate) const MEMORY_PER_CONNECTION: usize = 1 << 20;
-/// While memory is short, a node reads one body of an HTTP request for this much of its limit, besides those of up to
-/// [`SMALL_BYTES`]. Each fills buffers and makes copies that no pool counts.
+/// While memory is short, a node reads one large HTTP body at a time per this many bytes of its memory limit. Each body
+/// above [`SMALL_BYTES`] fills buffers and makes copies that no pool counts.
 pub(crate) const MEMORY_PER_HTTP_BODY: usize = 2 << 20;
 /// Memory for requests in progress, unless `queued.max.request.bytes` is set.
 pub(crate) const REQUEST_BYTES: usize = 256 << 20;
-/// While memory is short, each pool of buffers keeps this part of its fixed size, so that all work still advances.
+/// While memory is short, each buffer pool keeps at least 1/N of its full size, so that all work still advances.
 pub(crate) const LEAST_POOL_PART: usize = 8;
 /// How often the memory limit is read again.
 pub(crate) const LIMIT_CHECK: Duration = Duration::from_secs(1);
-/// How often a large job checks whether its memory is free, and for how long health reports one that did not fit.
+/// How often a large job checks whether its memory is free.
 pub(crate) const RESERVATION_CHECK: Duration = Duration::from_millis(50);
+/// How long health reports a job that did not fit into the memory.
 pub(crate) const REFUSAL_WARNING: Duration = Duration::from_secs(300);
 /// How often a request that collects a large response measures the heap. It can add only a few MiB in that time.
 pub(crate) const GROWTH_CHECK: Duration = Duration::from_millis(1);
-/// For how long an estimate of what uses the memory serves for rejected clients.
+/// How long a cached estimate of the memory's users is reused in the messages for rejected clients.
 pub(crate) const BREAKDOWN_AGE: Duration = Duration::from_secs(1);
-/// An inode and its directory entry. The kernel lists them as reclaimable, but keeps them while they are in use.
+/// Kernel memory of an inode and its directory entry. The kernel lists them as reclaimable, but keeps them while they
+/// are in use.
 pub(crate) const INODE_BYTES: usize = 1280;
 /// Kernel memory of a socket, not counting its buffers. Used where no cgroup reports it.
 pub(crate) const SOCKET_BYTES: usize = 3072;
-/// The buffers of sockets may grow by this part of the memory.
+/// All socket buffers together may grow by 1/N of the memory.
 pub(crate) const SOCKET_BUDGET_PART: usize = 4;
-/// After this time with little traffic, such a buffer is idle.
+/// After this time with little traffic, a socket buffer counts as idle.
 pub(crate) const IDLE_SOCKET_BUFFER: Duration = Duration::from_secs(2);
 /// The pause after a check of all sockets is this many times as long as the check.
 pub(crate) const SOCKET_SWEEP_PAUSE: u32 = 200;
@@ -71,15 +73,17 @@ pub(crate) const CLIENT_SOFTWARES: usize = 64;
 /// HTTP requests in progress, with their connections to other nodes, and HTTP connections without a request.
 pub(crate) const HTTP_REQUESTS: usize = 10_000;
 pub(crate) const IDLE_HTTP_CONNECTIONS: usize = 2048;
-/// How often a new connection that waits for a place checks whether another has become closable.
+/// How often a new connection that waits for a slot checks whether another has become closable.
 pub(crate) const ROOM_CHECK: Duration = Duration::from_millis(10);
-/// How long a caller may hold memory without progress while another waits for memory, and how often that is checked.
+/// How long a caller may hold memory without progress while another waits for memory.
 pub const SHORTAGE_STALL: Duration = Duration::from_secs(2);
+/// How often to check whether another caller waits for the memory of a stalled one.
 pub const SHORTAGE_CHECK: Duration = Duration::from_millis(500);
-/// How long a caller waits for the place of one that has more than its share.
+/// How long a caller waits for a slot to be reclaimed from one that has more than its share.
 pub(crate) const RECLAIM_WAIT: Duration = Duration::from_secs(2);
-/// Memory for large responses on the Kafka port, and what a broad request reserves before it knows its size.
+/// Memory for large responses on the Kafka port.
 pub(crate) const RESPONSE_BYTES: usize = 128 << 20;
+/// The memory that a request for many topics, groups or settings reserves before it knows the size of its response.
 pub(crate) const BROAD_RESPONSE_BYTES: usize = 256 << 10;
 /// Requests of subscriptions that a node has in flight.
 pub(crate) const PUSH_REQUESTS: usize = 1000;

@@ -10,11 +10,11 @@ use parking_lot::Mutex;
 pub const BURST: Duration = Duration::from_secs(10);
 /// Number of meters at which idle ones are removed for the first time.
 const METERS: usize = 1024;
-/// The longest debt, in seconds.
+/// Upper limit of the time for which a client has to wait after exceeding a quota, in seconds.
 const LONGEST_DEBT: f64 = 1e9;
 
-/// One meter for everybody who has used something lately. An idle one is the same as none, so memory is bounded by the
-/// clients that are active.
+/// The quota meters of all recently active clients. Idle meters are removed, so memory is bounded by the active
+/// clients.
 pub struct Meters(Mutex<Active>);
 
 struct Active {
@@ -23,7 +23,7 @@ struct Active {
     cleaned_at: usize,
 }
 
-/// The time at which everything that was used is paid for, in seconds, at this rate.
+/// A rate limiter for one quota. It stores the time, in seconds, at which all past use is paid for at its rate.
 #[derive(Clone, Copy)]
 struct Meter {
     free_at: f64,
@@ -50,7 +50,8 @@ impl Meters {
         Some((self.charge((entity, key), rate, used, now), rate))
     }
 
-    /// Adds what was used, and returns for how long more than the rate has been used. `now` counts from any fixed time.
+    /// Charges `used` to a quota, and returns how long the client has to wait to stay within `rate`. `now` counts from
+    /// any fixed time.
     pub fn charge(&self, who: (Entity, QuotaKey), rate: f64, used: f64, now: Duration) -> Duration {
         let now = now.as_secs_f64();
         let earliest = now - BURST.as_secs_f64();

@@ -2,7 +2,7 @@
 
 use tokio::task::AbortHandle;
 
-/// Dropping it ends the task.
+/// A handle that aborts its task when it is dropped.
 pub struct OwnedTask(AbortHandle);
 
 impl OwnedTask {

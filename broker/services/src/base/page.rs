@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-/// The text so far.
+/// A page of metrics in Prometheus' text format, as far as it is written.
 #[derive(Default)]
 pub struct Page(pub String);
 

@@ -17,7 +17,7 @@ const METRICS: [(&str, &str); 4] = [
     ("highwater_topic_records_out_total", "Offsets that consumers have fetched from a topic on this node."),
 ];
 
-/// Bytes and records in, and bytes and records out.
+/// A topic's counters of bytes and records, for produced and for consumed data.
 type TrafficCounters = [[AtomicU64; 2]; 2];
 
 /// Which way records go.
@@ -27,7 +27,7 @@ pub enum Direction {
     Out,
 }
 
-/// Some records of a topic.
+/// A number of records and their size in bytes.
 #[derive(Clone, Copy, Default)]
 pub struct Volume {
     pub topic_id: Uuid,

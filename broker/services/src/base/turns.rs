@@ -1,4 +1,4 @@
-//! Lets the tasks that work on the same name take turns.
+//! Serializes the tasks that work on the same name.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use tokio::sync::OwnedMutexGuard;
 pub struct NamedTurns(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
 
 impl NamedTurns {
-    /// Waits until all earlier callers with this name have dropped their turns.
+    /// Locks a name. Callers get the lock in FIFO order.
     pub(crate) fn take(&self, name: &str) -> impl Future<Output = OwnedMutexGuard<()>> + use<> {
         let mut locks = self.0.lock();
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);

@@ -28,7 +28,8 @@ pub struct Workers {
     started: Instant,
     /// The tasks that use the page cache now, or wait for a replica's lock.
     writers: AtomicUsize,
-    /// No write is direct before this time, in milliseconds since `started`.
+    /// Until this time, in milliseconds since `started`, a worker moves its other tasks to another thread before each
+    /// write.
     slow_until_ms: AtomicU64,
 }
 
@@ -36,7 +37,7 @@ pub struct Workers {
 struct Writer<'a>(&'a AtomicUsize);
 
 impl Workers {
-    /// Returns those of the current runtime.
+    /// Returns the workers of the current Tokio runtime.
     pub fn current() -> Self {
         let runtime = Handle::current();
         let count = runtime.metrics().num_workers();
@@ -55,7 +56,7 @@ impl Workers {
         }
     }
 
-    /// Whether so many threads are blocked that producers must not take more of them.
+    /// Whether the number of threads blocked in writes has reached its limit, so that producers must wait.
     pub(crate) fn are_exhausted(&self) -> bool {
         self.writers.load(Ordering::Relaxed) >= self.count + BLOCKED_WRITERS
     }
@@ -104,7 +105,8 @@ impl Drop for Writer<'_> {
     }
 }
 
-/// Starting a stopwatch costs more than a write, so writes share one.
+/// Returns this thread's CPU stopwatch, restarted if it is old. Starting one costs more than a write, so writes share
+/// it.
 fn recent_stopwatch(now: Duration) -> ProcessorStopwatch {
     if let Some((stopwatch, started)) = STOPWATCH.get()
         && now.abs_diff(started) < SLOW_WRITE

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use crate::base::backoff::Backoff;
 
-/// Threads that sign and send requests to the bucket, and those that may wait for the files of a folder.
+/// The minimum number of threads that sign and send requests to the bucket.
 pub(super) const LEAST_BUCKET_THREADS: usize = 2;
+/// The number of threads that may block on the files of a folder.
 pub(super) const BUCKET_FILE_THREADS: usize = 32;
 /// How long a read or a write in a folder may take.
 pub(super) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);

@@ -42,7 +42,7 @@ use crate::base::page::Page;
 pub struct Buckets {
     node: Arc<Node>,
     proxy: Proxy,
-    /// Exists once a bucket was set.
+    /// The bucket's threads, rate limits and counters. Created when a bucket is first set.
     shared: OnceLock<Result<Arc<Shared>, String>>,
     state: Mutex<BucketsState>,
     counts: Arc<Counts>,
@@ -51,7 +51,7 @@ pub struct Buckets {
 /// The settings that choose a bucket, and that may change while a node runs.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Choice {
-    /// Is empty if there is no bucket.
+    /// The bucket's URL; empty if there is no bucket.
     pub url: String,
     pub region: String,
 }
@@ -62,7 +62,7 @@ struct BucketsState {
     image: Weak<Image>,
     choice: Choice,
     probe: Option<Arc<Probe>>,
-    /// The result of its last test, or why it cannot be opened.
+    /// The result of the bucket's last test, or why it cannot be opened.
     tested: Option<Result<(), String>>,
 }
 
@@ -199,7 +199,7 @@ impl Buckets {
         state
     }
 
-    /// Sends no request, and touches no file.
+    /// Creates the client for a bucket, without sending a request or accessing a file.
     fn open(&self, choice: &Choice) -> Result<Arc<Probe>, String> {
         let variable = |name: &str| std::env::var(name).ok();
         let own = self.node.static_config();

@@ -8,10 +8,10 @@ use tokio::time::{Instant, sleep};
 
 use super::limits::BUCKET_SETTINGS_CHECK;
 
-/// Lets requests pass in their order, each once the bytes of the one before it are paid for.
+/// A rate limiter. Requests pass in FIFO order, each once the bytes of the previous one fit the rate.
 pub(super) struct Pacer {
     bytes_per_second: AtomicU64,
-    /// The bytes that were not paid for at that time.
+    /// The bytes by which requests were ahead of the rate, and when that was computed.
     debt: Mutex<(f64, Instant)>,
 }
 
@@ -20,7 +20,7 @@ impl Pacer {
         Self { bytes_per_second: AtomicU64::new(u64::MAX), debt: Mutex::new((0.0, Instant::now())) }
     }
 
-    /// Applies to requests that wait already, too.
+    /// Sets the rate limit, also for requests that wait already.
     pub(super) fn set_rate(&self, bytes_per_second: u64) {
         self.bytes_per_second.store(bytes_per_second.max(1), Ordering::Relaxed);
     }

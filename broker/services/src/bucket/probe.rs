@@ -24,7 +24,7 @@ impl Probe {
         Self { bucket: Arc::new(bucket), name: Mutex::new(format!("{:016x}", random())) }
     }
 
-    /// Returns the first failure.
+    /// Tests the bucket: writes, reads, lists and deletes a small object. Returns the first failure.
     pub(super) async fn run(&self, cluster_id: Uuid, node_id: i32) -> Result<(), BucketError> {
         let name = self.name.lock().await;
         let bucket = self.bucket.unpaced();

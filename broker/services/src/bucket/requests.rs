@@ -14,7 +14,8 @@ use super::pacer::Pacer;
 use super::store::{Parts, Result, Store};
 use crate::base::limits::MAX_PARALLELISM;
 
-/// What outlives a change of the bucket. Dropping it ends the requests that still run.
+/// The state that all buckets of a node share, and that outlives a change of the bucket. Dropping it ends running
+/// requests.
 pub(super) struct Shared {
     runtime: Option<Runtime>,
     counts: Arc<Counts>,
@@ -59,7 +60,7 @@ impl OpenBucket {
         Self { url: url.into(), store, shared, is_paced: true }
     }
 
-    /// Returns the same bucket, whose requests do not wait behind others.
+    /// Returns a handle to the same bucket whose requests bypass the rate limits.
     pub(super) fn unpaced(&self) -> Self {
         Self { is_paced: false, ..self.clone() }
     }

@@ -21,7 +21,7 @@ use super::store::{Parts, Result, Store};
 pub(super) struct ServerBucket(Arc<Objects>);
 
 impl ServerBucket {
-    /// `own` is the node's own configuration: no client may choose where its credentials are sent.
+    /// Opens an S3 bucket. `own` is the node's own configuration: no client may choose where its credentials are sent.
     pub(super) fn s3(
         name: &str,
         prefix: String,
@@ -44,7 +44,8 @@ impl ServerBucket {
         Ok(Self(Arc::new(S3::open(settings, variable)?.objects)))
     }
 
-    /// Like [`Self::s3`], for a container of Azure.
+    /// Opens an Azure container. `own` is the node's own configuration: no client may choose where its credentials are
+    /// sent.
     pub(super) fn azure(
         container: String,
         prefix: String,

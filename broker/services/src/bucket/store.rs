@@ -12,7 +12,7 @@ pub(super) type Result<T> = std::result::Result<T, BucketError>;
 /// The requests of a [`Bucket`](highwater_node::bucket::Bucket), as futures that need a runtime.
 #[async_trait]
 pub(super) trait Store: Send + Sync {
-    /// Returns fewer bytes than the range has if the object ends before it does.
+    /// Reads an object or a range of it. Returns fewer bytes if the object ends within the range.
     async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes>;
     async fn put(&self, key: &str, bytes: Bytes) -> Result<()>;
     async fn begin_upload(&self, key: &str) -> Result<Box<dyn Parts>>;
@@ -22,7 +22,7 @@ pub(super) trait Store: Send + Sync {
     async fn delete(&self, keys: Vec<String>) -> Result<()>;
 }
 
-/// An object that is being sent. A part gets its place when it is added, and is sent when its future is polled.
+/// A multipart upload. A part gets its number when it is added, and is sent when its future is polled.
 pub(super) trait Parts: Send {
     fn add(&mut self, bytes: Bytes) -> BucketReply<()>;
     fn complete(self: Box<Self>) -> BucketReply<()>;

@@ -10,7 +10,7 @@ pub enum ConfigError {
     /// A file cannot be read.
     #[error("cannot read {}: {source}", path.display())]
     Unreadable {
-        /// Its name.
+        /// The file's path.
         path: PathBuf,
         /// The cause.
         source: std::io::Error,
@@ -18,7 +18,7 @@ pub enum ConfigError {
     /// A file is not valid TOML.
     #[error("{}: {reason}", path.display())]
     NotToml {
-        /// Its name.
+        /// The file's path.
         path: PathBuf,
         /// The cause.
         reason: String,
@@ -26,17 +26,17 @@ pub enum ConfigError {
     /// An unknown key.
     #[error("unknown configuration key {key}{}", did_you_mean(suggestion.as_ref()))]
     UnknownKey {
-        /// Its name.
+        /// The key as it was written.
         key: String,
-        /// The most similar one that exists.
+        /// The most similar valid key.
         suggestion: Option<String>,
     },
     /// An unknown variable that begins with `HIGHWATER_`.
     #[error("unknown environment variable {name}{}", did_you_mean(suggestion.as_ref()))]
     UnknownVariable {
-        /// Its name.
+        /// The variable's name.
         name: String,
-        /// The most similar one that exists.
+        /// The most similar valid variable.
         suggestion: Option<String>,
     },
     /// An invalid value.

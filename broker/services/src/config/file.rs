@@ -25,7 +25,8 @@ impl RawConfig {
         Ok(given)
     }
 
-    /// TOML reads a name with dots and without quotes as nested tables. Here both mean the same setting.
+    /// Adds the settings of a TOML table, whose name is `above`. Nested tables and quoted names with dots mean the same
+    /// setting.
     fn take_table(&mut self, above: &str, table: toml::Table) {
         for (key, value) in table {
             let key = format!("{above}{}", key.trim().to_lowercase());
@@ -46,7 +47,7 @@ fn text(value: toml::Value) -> String {
     }
 }
 
-/// The error's own text would quote the line, which may have a password.
+/// Describes a TOML error without quoting the line, which may have a password.
 fn toml_reason(text: &str, error: &toml::de::Error) -> String {
     let before = text.bytes().take(error.span().map_or(0, |span| span.start));
     let line = before.filter(|byte| *byte == b'\n').count() + 1;

@@ -9,7 +9,7 @@ use super::ConfigError;
 /// A topic to create if it does not exist.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FirstTopic {
-    /// Its name.
+    /// The topic's name.
     pub name: String,
     /// -1 for the broker's `num.partitions`.
     pub partitions: i32,

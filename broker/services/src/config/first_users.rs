@@ -8,10 +8,11 @@ use super::{ConfigError, Password, RawConfig, keys};
 /// The name of an administrator who logs in with a password.
 pub(super) const ADMIN: &str = keys::SECURITY_ADMIN.name();
 pub(super) const ADMIN_PASSWORD: &str = keys::SECURITY_ADMIN_PASSWORD.name();
-/// Variables of Bitnami's image. The items of both lists belong together.
+/// The variable of Bitnami's image that lists the users to create.
 pub(super) const USERS: &str = keys::KAFKA_CLIENT_USERS.name();
+/// The variable of Bitnami's image that lists the passwords of the users to create, in the same order.
 pub(super) const PASSWORDS: &str = keys::KAFKA_CLIENT_PASSWORDS.name();
-/// The user as which brokers log in to each other there, and people with Kafka's tools.
+/// The variable of Bitnami's image that names the user for logins between brokers, and for Kafka's tools.
 pub(super) const BROKER_USER: &str = keys::KAFKA_INTER_BROKER_USER.name();
 pub(super) const BROKER_PASSWORD: &str = keys::KAFKA_INTER_BROKER_PASSWORD.name();
 

@@ -27,7 +27,7 @@ impl RawConfig {
     }
 }
 
-/// Returns `None` for an item with an IP address, and for one that the check of the setting rejects.
+/// Parses `HOSTNAME:LIMIT`. Returns `None` if the host is an IP address, or the item is invalid.
 fn host_and_limit(item: &str) -> Option<(&str, usize)> {
     let (host, limit) = item.split_once(':')?;
     let host = host.trim();

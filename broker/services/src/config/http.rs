@@ -76,7 +76,7 @@ fn origin(text: &str) -> Option<String> {
 }
 
 impl KafkaListener {
-    /// Whether it rejects clients without a certificate.
+    /// Whether the listener rejects clients without a certificate.
     pub fn needs_certificate(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| tls.client_auth == ClientAuth::Required)
     }

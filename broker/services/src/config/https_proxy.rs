@@ -1,11 +1,12 @@
-//! `https.proxy`: the way to the identity provider and the bucket.
+//! `https.proxy`: the proxy for requests to the identity provider and the bucket.
 
 use highwater_http::Proxy;
 
 use super::keys::HTTPS_PROXY;
 use super::{ConfigError, RawConfig};
 
-/// The variable `HTTPS_PROXY` does not count: many hosts set it for all programs, and a node may have a direct way.
+/// Reads `https.proxy`. The variable `HTTPS_PROXY` is ignored: many hosts set it for all programs, and a node may not
+/// need a proxy.
 pub(super) fn read(given: &RawConfig) -> Result<Proxy, ConfigError> {
     let Some(url) = HTTPS_PROXY.get(&given.own) else { return Ok(Proxy::default()) };
     Proxy::of_setting(HTTPS_PROXY.name(), &url).map_err(ConfigError::BadValue)

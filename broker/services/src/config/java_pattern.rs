@@ -33,7 +33,7 @@ struct Flags {
 /// What a backslash and the signs after it stand for.
 enum Escape {
     Character(char),
-    /// In brackets of its own.
+    /// A character class, translated with its own brackets.
     Class(String),
 }
 

@@ -50,7 +50,7 @@ const CLUSTER_SETTINGS: &[&str] = &[
 /// What a configuration for Apache Kafka contains beside the settings that Highwater knows.
 #[derive(Clone, Debug, Default)]
 pub struct KafkaOnlySettings {
-    /// Whether there is such a configuration.
+    /// Whether the node was given any configuration written for Apache Kafka.
     pub is_present: bool,
     /// Settings that show a cluster of several brokers, as written.
     pub cluster_signs: Vec<String>,

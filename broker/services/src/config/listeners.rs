@@ -35,7 +35,7 @@ const PROTOCOL_MAP: &str = LISTENER_SECURITY_PROTOCOL_MAP.name();
 /// A listener for Kafka's clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KafkaListener {
-    /// Its name, the same on all brokers.
+    /// The listener's name, which is the same on all brokers.
     pub name: String,
     /// HOST:PORT to listen on. Port 0 picks a free port.
     pub bind: String,
@@ -46,7 +46,7 @@ pub struct KafkaListener {
     /// Whether the advertised host is loopback, which clients on other hosts cannot use. They are told the address
     /// that they connected to instead.
     pub follows_client: bool,
-    /// Its certificate, if it speaks TLS.
+    /// The listener's TLS settings, if it uses TLS.
     pub tls: Option<TlsSettings>,
     /// How clients log in, if they have to.
     pub login: Option<LoginSettings>,
@@ -184,9 +184,9 @@ pub(super) fn with_host(address: &str, listeners: &[KafkaListener]) -> String {
 
 /// Where the node listens for clients, apart from `node.external`.
 struct BoundListeners {
-    /// At least one.
+    /// The addresses of the listeners; at least one.
     addresses: Vec<ListenerAddress>,
-    /// Whether they come from `node.kafka` or its default, and not from Kafka's `listeners`.
+    /// Whether the addresses come from `node.kafka` or its default, and not from Kafka's `listeners`.
     is_of_node: bool,
 }
 
@@ -433,7 +433,7 @@ pub(super) fn has_login_for_peers(given: &RawConfig) -> bool {
     of_peers(given, |protocol| protocol == SASL_PLAINTEXT).is_some()
 }
 
-/// Returns the first listener for controllers or other brokers that has such a protocol.
+/// Returns the first listener for controllers or other brokers whose security protocol `is_wanted` accepts.
 fn of_peers(given: &RawConfig, is_wanted: fn(&str) -> bool) -> Option<String> {
     let of_brokers =
         INTER_BROKER_LISTENER_NAME.get(&given.kafka).or(SECURITY_INTER_BROKER_PROTOCOL.if_set(&given.kafka));
@@ -527,7 +527,7 @@ mod tests {
         assert!(error.starts_with("listener CONTROLLER uses SASL_PLAINTEXT: nodes know each other by"), "{error}");
     }
 
-    /// These settings were accepted without a word.
+    /// Settings for client certificates that a listener ignores were accepted without a warning.
     #[test]
     fn ignored_settings_for_certificates_of_clients_are_reported() {
         for (has_directory, key, value, is_ignored) in [

@@ -107,9 +107,9 @@ pub struct Config {
     pub foreign: KafkaOnlySettings,
     /// Listeners for clients. There is at least one.
     pub listeners: Vec<KafkaListener>,
-    /// The load balancers in front of them, and of the HTTP ports.
+    /// The load balancers in front of the Kafka listeners and the HTTP ports.
     pub proxy: ProxySettings,
-    /// The way to the identity provider and the bucket.
+    /// The proxy for requests to the identity provider and the bucket.
     pub https_proxy: highwater_http::Proxy,
     pub sso: Option<SsoSettings>,
     /// Who may do what.
@@ -356,7 +356,7 @@ fn configured_node_id(given: &RawConfig) -> Result<Option<i32>, ConfigError> {
     Ok(id.filter(|id| *id >= 0))
 }
 
-/// Passwords are read into the settings of their listener. These here are shown to clients.
+/// Hides the passwords in settings that are shown to clients. Listeners keep the real ones in their own settings.
 fn without_passwords(mut settings: Settings) -> Settings {
     for (key, value) in &mut settings {
         if find_setting(key).is_some_and(ConfigDef::is_sensitive) {
@@ -497,7 +497,7 @@ mod tests {
         assert!(Config::resolve(own).expect_err("unknown").to_string().contains("node.dir"));
     }
 
-    /// A host name stopped the start.
+    /// A host name in `max.connections.per.ip.overrides` stopped the start.
     #[test]
     fn hosts_with_a_limit_are_resolved() {
         const LIMITS: &str = "max.connections.per.ip.overrides";
@@ -508,7 +508,7 @@ mod tests {
         assert_eq!(config.unresolved_hosts, ["no\0host"]);
     }
 
-    /// Such a password stopped the start of a node without TLS.
+    /// A TLS password with a placeholder that cannot be replaced stopped the start of a node without TLS.
     #[test]
     fn a_placeholder_in_a_password_is_rejected_only_with_tls() {
         for key in ["ssl.keystore.password", "ssl.truststore.password", "listener.name.ssl.ssl.key.password"] {
@@ -522,7 +522,7 @@ mod tests {
         }
     }
 
-    /// The class stopped the start of a node that has no users.
+    /// A custom `principal.builder.class` stopped the start of a node that has no users.
     #[test]
     fn a_foreign_principal_builder_is_rejected_only_with_users() {
         let given = kafka("principal.builder.class", "a.B");
@@ -587,7 +587,7 @@ mod tests {
         assert!(error.contains("log.dirs /a,/b"), "{error}");
     }
 
-    /// As set for Apache Kafka's images.
+    /// The voters are given as for Apache Kafka's images.
     #[test]
     fn kafkas_voters_are_the_nodes() {
         let mut given = kafka("controller.quorum.voters", "1@a:9093,2@b:9093,3@c:9093");

@@ -8,7 +8,7 @@ use regex::Regex;
 
 use super::java_pattern;
 
-/// How often a pattern with look-around or references may go back in one name.
+/// Limit for the backtracking steps of a pattern with look-around or back references, for one name.
 const MAX_BACKTRACKS: usize = 100_000;
 
 /// A rule with its separator. In patterns and replacements, a backslash makes a slash a part of them.

@@ -18,7 +18,7 @@ const DESTINATIONS: usize = 1000;
 /// Settings of push subscriptions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PushSettings {
-    /// Without any, subscriptions send nothing.
+    /// The destinations that subscriptions may send to. If it is empty, they send nothing.
     pub allowed: Vec<Destination>,
     /// CAs beside those of the system.
     pub authorities: Option<PemSource>,
@@ -37,7 +37,7 @@ pub struct Destination {
 pub(crate) enum Hosts {
     /// Addresses of the internet.
     Public,
-    /// The addresses whose first bits are those of this one.
+    /// A CIDR range: an address and the length of its prefix in bits.
     Range(IpAddr, u32),
     Name(String),
     /// The names with this end, which begins with a dot.

@@ -39,7 +39,7 @@ pub struct RawConfig {
     pub unresolved_passwords: BTreeMap<String, String>,
 }
 
-/// The values may be passwords.
+/// Omits the values, which may be passwords.
 impl fmt::Debug for RawConfig {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         to.debug_struct("RawConfig")

@@ -28,7 +28,7 @@ const PLAIN_MODULE: &str = "PlainLoginModule";
 const USER: &str = "user_";
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
-/// A text that is never shown.
+/// A secret, such as a password, that is never printed.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Password(String);
 
@@ -53,8 +53,8 @@ impl fmt::Debug for Password {
 pub struct SecuritySettings {
     /// Whether ACLs decide what clients may do. Otherwise each may do everything.
     pub has_acls: bool,
-    /// Whether clients and nodes are served that lack TLS, a login or a right: `security.enforce=false`. That is only reported, so that
-    /// a cluster can change over without an outage.
+    /// `security.enforce=false`: clients and nodes without TLS, authentication or a permission are only reported, not
+    /// rejected. So a cluster can turn on security without an outage.
     pub reports_only: bool,
     /// Principals that may do everything, as in `User:admin`.
     pub(crate) super_users: BTreeSet<String>,

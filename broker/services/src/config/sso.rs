@@ -28,18 +28,19 @@ pub struct SsoClient {
     /// The id that `highwater login` uses.
     pub device_id: String,
     pub scopes: Vec<String>,
-    /// Some providers issue a refresh token only with `consent`, and others then reject users who may not consent.
+    /// The OIDC `prompt` parameter. Some providers issue a refresh token only with `consent`, and others then reject
+    /// users who may not consent.
     pub prompt: Option<String>,
     /// Where browsers reach the HTTP port.
     pub url: Option<Url>,
-    /// Without it, a session that cannot be renewed ends with its ID token.
+    /// The length of a console session. With `None`, a session that cannot be renewed ends with its ID token.
     pub session_time: Option<Duration>,
     /// The longest time for which a session goes on without asking the provider. Without it, sessions are not renewed.
     pub renewal_time: Option<Duration>,
 }
 
 impl SsoSettings {
-    /// Returns nothing if none of the settings is given.
+    /// Reads the `sso.*` settings. Returns `None` if none of them is given.
     pub(super) fn read(given: &RawConfig, listeners: &[KafkaListener]) -> Result<Option<Self>, ConfigError> {
         let is_given = |key: &&String| key.starts_with("sso.") && given.own_value(key).is_some();
         let Some(key) = given.own.keys().find(is_given) else { return Ok(None) };
@@ -107,7 +108,7 @@ impl SsoClient {
         Ok(Some(client))
     }
 
-    /// Reads the file again, so that a new secret needs no restart.
+    /// Reads the client secret from its file, at each call, so that a new secret needs no restart.
     pub fn secret(&self) -> Result<Option<String>, String> {
         let Some(path) = &self.secret_file else { return Ok(None) };
         let secret = highwater_text::file::read_secret(path);
@@ -115,7 +116,8 @@ impl SsoClient {
     }
 }
 
-/// Providers separate scopes by spaces, and settings by commas. Without `openid`, there would be no ID token.
+/// Parses a list of OIDC scopes, separated by spaces or commas. Adds `openid`, without which there would be no ID
+/// token.
 fn scopes(list: &str) -> Vec<String> {
     let others = list.split([',', ' ']).filter(|scope| !["", "openid"].contains(scope));
     std::iter::once("openid").chain(others).map(str::to_owned).collect()

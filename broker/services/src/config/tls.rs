@@ -14,7 +14,7 @@ use super::{ConfigError, Password, RawConfig, keys, listeners};
 
 /// Our own key for a directory with certificates.
 const DIRECTORY: &str = keys::TLS_DIR.name();
-/// Kafka's settings that count with it, for all its ports together.
+/// Kafka's TLS settings that also apply with `tls.dir`, to all its ports.
 pub(super) const OF_DIRECTORY: [&str; 3] =
     [SSL_CIPHER_SUITES.name(), SSL_ENABLED_PROTOCOLS.name(), SSL_PRINCIPAL_MAPPING_RULES.name()];
 
@@ -68,7 +68,7 @@ impl PemSource {
     }
 }
 
-/// An inline key is a secret.
+/// Omits an inline key, which is a secret.
 impl fmt::Debug for PemSource {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.path() {

@@ -27,7 +27,7 @@ pub struct TokenSettings {
     pub(crate) trust_passwords: StorePasswords,
     /// The issuer that a token must name. `None` allows any issuer that signs with the provider's keys.
     pub(crate) issuer: Option<String>,
-    /// A token must be for one of these. None allow a token for any other service.
+    /// The accepted values of a token's `aud` claim. If this is empty, tokens for any service are accepted.
     pub audiences: Vec<String>,
     /// How far the clocks may differ.
     pub(crate) clock_skew: Duration,
@@ -35,7 +35,7 @@ pub struct TokenSettings {
     pub(crate) user_claim: String,
     /// Time between two readings of the keys.
     pub(crate) refresh: Duration,
-    /// Times between two attempts until there are keys: the first, and the longest.
+    /// The first and the longest backoff between attempts to fetch the keys, until one succeeds.
     pub(crate) retry: (Duration, Duration),
 }
 

@@ -147,7 +147,7 @@ impl Config {
 mod tests {
     use super::*;
 
-    /// The log called them ignored, and without them the nodes talk to each other without TLS.
+    /// The log called these settings ignored, although without them the nodes talk to each other without TLS.
     #[test]
     fn settings_that_give_nodes_tls_have_an_effect() {
         assert!(!has_no_effect("inter.broker.listener.name"));

@@ -10,7 +10,7 @@ use super::limits::EVENT_TEXT_BYTES;
 /// Something that happened on a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Event {
-    /// Grows with each event of a node. The file assigns it.
+    /// The event's number, which rises with each event of a node. It is assigned when the event is written.
     pub sequence: i64,
     pub timestamp_ms: i64,
     pub level: String,

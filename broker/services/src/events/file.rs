@@ -26,7 +26,7 @@ pub struct EventSelection {
 /// The events of a data directory. The file is open only while it is used, so an operator may delete it.
 pub(super) struct EventFile {
     path: PathBuf,
-    /// `None` before the first event of this process.
+    /// The sequence number of the last event. `None` before the first event of this process.
     last_sequence: Option<i64>,
     /// Events that the disk has not taken yet.
     unwritten: Vec<Event>,
@@ -102,7 +102,7 @@ impl EventFile {
         file.write_all(lines.as_bytes()).inspect_err(|_| drop(file.set_len(length)))
     }
 
-    /// Replaces the file by one with the unwritten events and room for more.
+    /// Replaces the file by one that has the unwritten events, and drops enough old events to leave space for more.
     fn rewrite(&self) -> Result<()> {
         let all = self.stored(EVENT_FILE_BYTES)?.chain(self.unwritten.iter().cloned()).collect();
         let lines: String = thinned(all, EVENT_FILE_BYTES / 4 * 3).iter().map(Event::line).collect();

@@ -9,15 +9,19 @@ pub(super) const UNWRITTEN_EVENT_BYTES: u64 = 128 * 1024;
 pub(super) const QUEUED_EVENTS: usize = 2000;
 /// The longest message or value of an event.
 pub(super) const EVENT_TEXT_BYTES: usize = 1024;
-/// Events with the same message in one period: in total, from one host or from the node itself, and warnings about one host.
+/// The period for which the numbers of events are limited.
 pub(super) const EVENT_PERIOD: Duration = Duration::from_secs(60);
+/// Most events with the same message in one period.
 pub(super) const EVENTS_OF_A_KIND: usize = 500;
+/// Most events with the same message in one period from one host, or from the node itself.
 pub(super) const EVENTS_OF_A_HOST: usize = 200;
+/// Most warnings with the same message about one host in one period.
 pub(super) const WARNINGS_OF_A_HOST: usize = 5;
-/// Pause between attempts to write events, and how long an ending process waits for its turn to write them.
+/// Pause between attempts to write events.
 pub(super) const EVENT_RETRY: Duration = Duration::from_secs(5);
+/// How long an ending process waits for the lock to write its last events.
 pub(super) const EVENT_WRITE_WAIT: Duration = Duration::from_secs(1);
 /// Lines that wait for the reader of standard error, or of standard output.
 pub(super) const QUEUED_LINE_BYTES: usize = 1 << 20;
-/// How long the process waits for that reader when it is ready, and before it ends.
+/// How long the process waits for its queued output to be written, when it becomes ready and before it ends.
 pub(super) const LINE_FLUSH_WAIT: Duration = Duration::from_secs(2);

@@ -16,7 +16,7 @@ pub static STDERR: LineOutput = LineOutput::new(|line| io::stderr().write_all(li
 /// Standard output.
 pub static STDOUT: LineOutput = LineOutput::new(|line| io::stdout().write_all(line));
 
-/// A stream with a queue before it. Lines that find no room are lost, and counted.
+/// An output stream behind a bounded queue. Lines that do not fit into the queue are dropped and counted.
 pub struct LineOutput {
     write_line: fn(&[u8]) -> io::Result<()>,
     has_thread: OnceLock<bool>,
@@ -65,12 +65,12 @@ impl LineOutput {
         self.emptied.wait_while_for(&mut self.queue.lock(), |queue| queue.bytes > 0, LINE_FLUSH_WAIT);
     }
 
-    /// Returns the number of lines that found no room, or could not be written.
+    /// Returns the number of lines that did not fit into the queue, or could not be written.
     pub fn lost_lines(&self) -> u64 {
         self.queue.lock().lost
     }
 
-    /// Returns whether the thread runs.
+    /// Starts the writer thread unless it exists, and returns whether it runs.
     fn start_thread(&'static self) -> bool {
         let spawn = || std::thread::Builder::new().name("log".to_owned()).spawn(move || self.write_lines()).is_ok();
         *self.has_thread.get_or_init(spawn)

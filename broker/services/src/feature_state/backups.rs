@@ -1,4 +1,4 @@
-//! How the backups of state and groups go, and whose turn it is to restore.
+//! The status of the backups of state and groups, and the lock that serializes restores.
 
 use highwater_protocol::ids::Timestamp;
 use parking_lot::Mutex;
@@ -8,19 +8,19 @@ use tokio::time::Instant;
 #[derive(Default)]
 pub struct Backups {
     pub status: Mutex<BackupStatus>,
-    /// One restore at a time writes plans.
+    /// Serializes restores, so that only one at a time writes plans.
     pub turn: tokio::sync::Mutex<()>,
     pub kept: tokio::sync::Mutex<KeptWarnings>,
 }
 
-/// How the backups of state and groups go. All is `None` while another node leads the controller.
+/// The status of the backups of state and groups. All fields are `None` while another node leads the controller.
 #[derive(Clone, Default, Debug)]
 pub struct BackupStatus {
     /// When the last complete backup by this node began. Without a controller, the last one in the bucket.
     pub saved_at: Option<Timestamp>,
     /// Since when backups are this node's job.
     pub led_since: Option<Timestamp>,
-    /// Why the last one failed, or is incomplete. If backups have ended without anybody saying so, when the last one was.
+    /// Why the last backup failed, or is incomplete. If backups have stopped silently, says when the last one was.
     pub failure: Option<String>,
 }
 
@@ -30,7 +30,7 @@ impl Backups {
     }
 }
 
-/// What `cluster health` was last told.
+/// The backup warnings that `cluster health` last got, and when it asked.
 #[derive(Default)]
 pub struct KeptWarnings {
     pub asked_at: Option<Instant>,

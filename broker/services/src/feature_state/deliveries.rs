@@ -21,20 +21,20 @@ pub struct TopicDelivery {
     subscription: String,
     topic: String,
     partitions: Mutex<BTreeMap<i32, PartitionStatus>>,
-    /// Whether the log's last word is that it has stopped.
+    /// Whether the log has reported that this delivery stopped, and not yet that it continues.
     is_reported: AtomicBool,
     requests: [AtomicU64; REQUEST_OUTCOMES.len()],
     records: [AtomicU64; RECORD_OUTCOMES.len()],
     seconds: Histogram,
 }
 
-/// What the leader of a partition does.
+/// The state of a subscription's delivery from one partition that this node leads.
 #[derive(Clone, Default)]
 pub struct PartitionStatus {
     pub state: DeliveryState,
     pub since_ms: i64,
     pub in_flight: usize,
-    /// The text and the time.
+    /// The last delivery error, with its time in ms since 1970.
     pub last_error: Option<(String, i64)>,
 }
 
@@ -114,7 +114,7 @@ impl Deliveries {
 }
 
 impl TopicDelivery {
-    /// Lists a partition, which this node now leads.
+    /// Adds a partition that this node now leads.
     pub fn add_partition(&self, partition: i32, now_ms: i64) {
         self.partitions.lock().insert(partition, PartitionStatus { since_ms: now_ms, ..PartitionStatus::default() });
     }
@@ -130,7 +130,7 @@ impl TopicDelivery {
         }
     }
 
-    /// Notes the state of a partition. Warns if it is the first that needs somebody to act.
+    /// Records the delivery state of a partition. Logs a warning if it is the first partition that needs an operator.
     pub fn set_state(&self, partition: i32, state: DeliveryState, in_flight: usize, now_ms: i64) {
         let mut partitions = self.partitions.lock();
         let Some(status) = partitions.get_mut(&partition) else { return };

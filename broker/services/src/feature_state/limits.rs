@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// Parsed schemas that a node keeps.
 pub(super) const SCHEMA_CACHE_BYTES: usize = 32 << 20;
-/// Ends of a mirror's source that a lagging partition remembers with their times.
+/// How many past end offsets of the source, with their times, a mirrored partition keeps to compute its lag.
 pub(super) const MIRROR_LAG_SAMPLES: usize = 64;
 /// Characters of a mirrored partition's error.
 pub const MIRROR_ERROR_CHARACTERS: usize = 1000;
@@ -13,6 +13,7 @@ pub const MIRROR_STATE_REQUESTS: usize = 8;
 /// The time between paced requests to the registry of a mirror's source. Confluent Cloud allows 75 a second, for all clients
 /// together.
 pub(super) const MIRROR_REGISTRY_INTERVAL: Duration = Duration::from_millis(25);
-/// A mirror's findings of one severity and kind that are listed, and the bytes of each one's name and message.
+/// How many of a mirror's findings of one severity and kind are listed.
 pub(super) const MIRROR_FINDINGS: usize = 100;
+/// Maximum size of a finding's name and of its message.
 pub(super) const MIRROR_FINDING_BYTES: usize = 4096;

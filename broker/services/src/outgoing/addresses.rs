@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 pub(super) enum AddressScope {
     /// A host of the internet.
     Public,
-    /// A host of some private network, or nobody.
+    /// A host of a private network, or an address that is not in use.
     Private,
     /// This host, its link, or the service that gives it the credentials of its cloud.
     Local,
@@ -15,7 +15,7 @@ pub(super) enum AddressScope {
     Unusable,
 }
 
-/// The first range that has an address decides. All others are public.
+/// The scopes of IPv4 ranges. The first match decides. All other addresses are public.
 const V4: [([u8; 4], u32, AddressScope); 17] = [
     ([0, 0, 0, 0], 8, AddressScope::Unusable),
     ([224, 0, 0, 0], 4, AddressScope::Unusable),

@@ -9,9 +9,9 @@ use super::addresses::{AddressScope, is_in_range, is_local_range, scope};
 use crate::config::address::joined;
 use crate::config::{Destination, Hosts};
 
-/// What the operator allows, less the cluster's own ports.
+/// An SSRF guard: allows connections to the destinations that the operator lists, except the cluster's own ports.
 pub struct Guard {
-    /// The name of the list.
+    /// The name of the setting that lists the allowed destinations.
     pub setting: &'static str,
     pub allowed: Vec<Destination>,
     pub own: OwnPorts,
@@ -27,7 +27,7 @@ pub struct OwnPorts {
 
 #[async_trait]
 impl AddressCheck for Guard {
-    /// A name that no entry could allow is not even resolved.
+    /// Rejects a host name that no entry could allow, before it is resolved.
     fn check_name(&self, host: &str, port: u16) -> Result<(), String> {
         if self.lists_name(host, port)
             || self.hosts(port).any(|hosts| matches!(hosts, Hosts::Public | Hosts::Range(..)))
@@ -38,7 +38,8 @@ impl AddressCheck for Guard {
         }
     }
 
-    /// The error says nothing about the addresses that its reader does not know.
+    /// Checks the addresses that a host name resolved to. The error does not reveal addresses that the caller does not
+    /// know.
     async fn check_addresses(
         &self,
         network: &dyn Network,

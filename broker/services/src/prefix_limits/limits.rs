@@ -6,12 +6,13 @@ use std::time::Duration;
 pub(super) const MEASUREMENT_INTERVAL: Duration = Duration::from_secs(5);
 /// A measurement goes on without a node that has not answered by then. The other replicas speak for its partitions.
 pub(super) const MEASUREMENT_WAIT: Duration = Duration::from_secs(1);
-/// A measurement that has found no room rejects records for this long, so that a full prefix keeps no node busy.
+/// After a measurement has found a prefix full, its records are rejected for this long without another measurement.
 pub(super) const REJECTION_MS: u64 = 250;
-/// How long a request waits for earlier records, if they decide whether it fits.
+/// How long a request waits for earlier records to be written, if that decides whether it fits into a prefix's disk
+/// limit.
 pub const RESERVATION_WAIT: Duration = Duration::from_secs(1);
 /// Longest random pause before a disk reservation measures usage again. Without it, two nodes could keep seeing each
 /// other's attempts.
 pub(super) const RESERVATION_PAUSE_MS: u64 = 40;
-/// The log says that a prefix has room again below this part of its limit. So one that stays near it does not fill the log.
+/// The log reports that a prefix is no longer full once its use falls below this percentage of its limit (hysteresis).
 pub(super) const REPORTED_ROOM_PERCENT: u64 = 75;

@@ -1,7 +1,8 @@
 //! Keeps prefixes within their limits of the disk, and says what they use. The controller enforces their other limits.
 //!
-//! Invariant: records are appended either on the small credit of this node, or after a measurement that began once their
-//! reservation was visible to all nodes. Of two nodes that want the last room, at least one therefore sees the other.
+//! Invariant: records are appended either on the small credit of this node, or after a measurement that began once
+//! their reservation was visible to all nodes. Of two nodes that want the last free bytes, at least one therefore sees
+//! the other.
 
 mod limits;
 mod measurement;

@@ -1,4 +1,4 @@
-//! Logs when a prefix comes near one of its limits, reaches it, and has room again.
+//! Logs when a prefix comes near one of its limits, reaches it, and falls below it again.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::limits::REPORTED_ROOM_PERCENT;
 use super::used;
 use crate::shell::Shell;
 
-/// The worst that was logged of each prefix and amount, since it last had room.
+/// The highest fill level that was logged for each prefix and limit, since it last fell well below that limit.
 #[derive(Default)]
 pub(super) struct Reports(BTreeMap<(String, &'static str), Fullness>);
 

@@ -12,20 +12,21 @@ use super::measurement::{measure, why_full};
 use crate::base::random;
 use crate::shell::Shell;
 
-/// Records that need room within all limits of their topic. Their reservations must be kept until the replica has answered.
+/// Records that need disk space within all prefix limits of their topic. Their reservations must be kept until the
+/// replica has answered.
 pub struct DiskClaim<'a> {
     limits: &'a [DiskLimit],
-    /// On all replicas.
+    /// The size of the records, summed over all replicas.
     bytes: u64,
     /// Tombstones may exceed a limit a little, because they free space.
     pub has_only_tombstones: bool,
 }
 
-/// Why records get no room. Each has the reason as text.
+/// Why records get no disk space within their prefix's limits. Each variant has the reason as text.
 pub enum NoDisk {
     /// Somebody has to free space first.
     FreeSpace(String),
-    /// Earlier records are still on their way, and may take the rest.
+    /// Earlier records are still in flight, and may use the remaining space.
     TryAgain(String),
 }
 
@@ -36,12 +37,12 @@ impl<'a> DiskClaim<'a> {
         Self { limits: &config.disk_limits, bytes: (bytes * replicas) as u64, has_only_tombstones: false }
     }
 
-    /// Reserves the room if that needs no other node.
+    /// Reserves the disk space if that is possible without asking other nodes.
     pub fn reserve_at_once(&self, shell: &Shell) -> Option<Vec<DiskReservation>> {
         self.limits.iter().rev().map(|limit| shell.node.disk_account(limit).reserve_on_credit(self.bytes)).collect()
     }
 
-    /// Reserves the room. After the deadline, it no longer waits for earlier records.
+    /// Reserves the disk space. After the deadline, it no longer waits for earlier records.
     pub async fn reserve(&self, shell: &Shell, deadline: Instant) -> Result<Vec<DiskReservation>, NoDisk> {
         let mut reservations = Vec::new();
         // The longest prefix comes first, so that a full one takes no turns of a prefix that it shares with others.

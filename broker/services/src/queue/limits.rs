@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-/// Reads of one take from a queue that find no record to hand out, before it lets others work.
+/// How many reads without an available record one attempt to take records may make before it yields.
 pub(super) const QUEUE_READS: usize = 64;
-/// Queues that a request looks at before it lets others work. A request for more of them uses a watch, which lasts this long.
+/// How many queues a request checks before it yields. A request for more queues uses a watch.
 pub const QUEUE_LOOKS: usize = 16;
+/// How long a watch of empty queues lasts.
 pub(super) const QUEUE_WATCH_TIME: Duration = Duration::from_secs(60);
-/// Tasks that look at that many queues between two steps of other requests.
+/// How many tasks may check a group of [`QUEUE_LOOKS`] queues at the same time.
 pub(super) const QUEUE_LOOKERS: usize = 4;
-/// Memory that counts for decompressing the batches of one take.
+/// The memory that is reserved for decompressing batches when records are taken from a queue.
 pub const QUEUE_DECODE_BYTES: usize = 16 << 20;
-/// Partitions that do not exist, which a share session remembers.
+/// How many unknown partitions a share session remembers.
 pub(super) const SESSION_UNKNOWN_PARTITIONS: usize = 1000;
 /// The largest dead letter with a copy of its record. That is more than a topic takes by default, even after decompression.
 pub const LARGEST_LETTER_BYTES: usize = 100 << 20;

@@ -58,11 +58,11 @@ pub struct QueueServices {
 /// What all queues of a node share.
 pub struct Queues {
     services: QueueServices,
-    /// The last number of a holder or of a wait.
+    /// The last id that was given to a lock holder or a waiter.
     last_number: AtomicU64,
-    /// Counts the requests that take records, so that their partitions take turns.
+    /// Counts the requests that take records, so that each starts at another partition.
     turns: AtomicUsize,
-    /// The tasks that may go on looking at many queues.
+    /// Limits how many tasks scan many queues at the same time.
     looks: Arc<Pool>,
     pub sessions: ShareSessions,
     pub watches: Watches,
@@ -86,8 +86,8 @@ impl Queues {
         }
     }
 
-    /// Lets other work run before a task looks at more queues. Yielding alone is not enough: a thousand such tasks would each
-    /// run between two steps of any other request.
+    /// Lets other work run before a task scans more queues. Yielding alone is not enough: a thousand such tasks would
+    /// each run between two steps of any other request.
     pub async fn wait_for_next_looks(&self, party: Party) {
         let _turn = self.looks.take(party, 1).await;
         tokio::task::yield_now().await;
@@ -97,7 +97,8 @@ impl Queues {
         Holder(self.new_number())
     }
 
-    /// Returns a number that spreads evenly over any number of partitions, however many clients take turns.
+    /// Returns a pseudo-random number that chooses a request's first partition. It spreads evenly, however many clients
+    /// alternate.
     pub fn next_turn(&self) -> usize {
         self.turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
     }
@@ -114,16 +115,16 @@ pub struct Queue {
     replica: Arc<Replica<DataMachine>>,
     pub id: Arc<QueueId>,
     origin: Origin,
-    /// As whom it takes turns for reads and threads.
+    /// The identity under which this queue gets its fair share of reads and threads.
     pub party: Party,
-    /// Set if the last take has found that its records are on their way from the bucket.
+    /// Set if the last attempt to take records found that they are still being downloaded from the bucket.
     download: Arc<Mutex<Option<DownloadSignal>>>,
 }
 
 /// Ends a wait in the machine when its future is dropped.
 struct WaitGuard<'a> {
     queue: &'a Queue,
-    /// `None` once the machine has answered.
+    /// The id of the wait. `None` once the machine has answered.
     waiter: Option<u64>,
 }
 
@@ -149,7 +150,7 @@ impl Queue {
         Ok(Self { queues: Arc::clone(queues), replica, id, origin, party, download: Arc::default() })
     }
 
-    /// Lets its work count against the share of a user.
+    /// Counts the work of this queue against a user's fair share.
     pub fn for_user(self, user: &str) -> Self {
         Self { party: self.party.with_user(user), ..self }
     }
@@ -173,7 +174,7 @@ impl Queue {
         QueueSettings::of(&self.queues.services.node.cluster(), &self.id, self.origin)
     }
 
-    /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
+    /// Completes when records may be available. Of the waiters at a queue, one is woken at a time.
     pub async fn wait(&self) -> Result<(), QueueError> {
         let download = self.download.lock().take();
         if let Some(change) = download {
@@ -276,7 +277,7 @@ impl Queue {
         drop(self.ask(Action::Release(holder)));
     }
 
-    /// Makes the records due that wait for a retry.
+    /// Makes the records available at once that wait in the backoff before a retry.
     pub async fn end_backoffs(&self) -> Result<(), QueueError> {
         self.loaded().await?;
         self.ask(Action::EndBackoffs).await.map(drop)

@@ -24,13 +24,13 @@ pub struct Taken {
     pub records: Bytes,
     /// The records that were locked, in ascending order.
     pub ranges: Vec<LockedRange>,
-    /// Names the locks, and has the queue's generation.
+    /// Identifies the locks on these records, and the queue's generation.
     pub lock: LockId,
-    /// Whether they have failed often, so that the answer must get no others.
+    /// Whether these records have failed so often that the response must contain no others.
     pub is_isolated: bool,
 }
 
-/// What a look at a queue has found.
+/// The result of checking a queue for available records.
 pub enum Found<T> {
     Records(T),
     Nothing,
@@ -55,8 +55,8 @@ impl Taken {
 }
 
 impl Queue {
-    /// Locks available records, the lowest offsets first. Without `at_least_one`, a first batch that is larger than the limit
-    /// is left.
+    /// Locks available records, the lowest offsets first. Without `at_least_one`, it takes nothing if the first batch
+    /// is larger than the limit.
     pub async fn take(&self, holder: Holder, limits: Limits, at_least_one: bool) -> Result<Found<Taken>, QueueError> {
         // A read may find only markers, aborted or delayed records, or records that somebody else has taken meanwhile.
         let mut last_start = None;
@@ -118,7 +118,7 @@ impl Queue {
         services.metrics.traffic.count(&services.node, Direction::Out, volume);
     }
 
-    /// Returns what a take of `max_records` records would read. Locks nothing.
+    /// Returns the offsets that taking `max_records` records would read. Locks nothing.
     pub async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
         let view = self.serving()?.view;
         match self.ask(Action::Peek(view, max_records)).await? {
@@ -138,7 +138,7 @@ impl Queue {
         }
     }
 
-    /// Returns the size of the batches that a take would read, up to about `max_bytes`. Reads none of them.
+    /// Returns the size of the batches with available records, up to about `max_bytes`. Reads none of them.
     pub async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;

@@ -23,11 +23,12 @@ use crate::base::sharing::Party;
 #[derive(Default)]
 pub struct Watches(Mutex<BTreeMap<String, Weak<Watch>>>);
 
-/// The quiet queues of one group.
+/// Tracks which queues of one group are empty, so that requests can skip them.
 pub struct Watch {
-    /// Other settings may make records available without waking anybody, so a new image gets a new watch.
+    /// The metadata image that this watch is valid for. Changed settings may make records available without waking
+    /// anybody, so a new image gets a new watch.
     image: ImagePosition,
-    /// `None` once the watch has ended.
+    /// The queues that are known to be empty. `None` once the watch has ended.
     quiet: Mutex<Option<BTreeMap<PartitionId, QuietQueue>>>,
     news: broadcast::Sender<PartitionId>,
     is_outdated: Notify,
@@ -39,14 +40,15 @@ struct QuietQueue {
     _answer: BoxFuture<'static, ()>,
 }
 
-/// Rings on the thread that answers the waiting request. No task stands between, so a worker sees each acknowledged record.
+/// Signals that an empty queue may have records again. It fires on the thread that answers the waiting request, without
+/// a task in between, so a worker sees each acknowledged record.
 struct Alarm {
     partition: PartitionId,
     has_rung: AtomicBool,
     news: broadcast::Sender<PartitionId>,
 }
 
-/// The alarms that ring from now on.
+/// A subscription to the partitions whose queues get records from now on.
 pub struct News(broadcast::Receiver<PartitionId>);
 
 impl Watches {
@@ -77,7 +79,7 @@ impl Watches {
 }
 
 impl Watch {
-    /// Call this before looking, so that no alarm is missed.
+    /// Subscribes to the queues that get records. Call this before checking the queues, so that no wakeup is missed.
     pub fn news(&self) -> News {
         News(self.news.subscribe())
     }
@@ -101,7 +103,7 @@ impl Watch {
         others
     }
 
-    /// Watches a queue in which a take has found nothing. Returns false if the caller has to wait at that queue itself.
+    /// Watches a queue that was found empty. Returns `false` if the caller has to wait at that queue itself.
     pub fn add(&self, queue: &Queue) -> bool {
         let mut quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_mut() else { return false };

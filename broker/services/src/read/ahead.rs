@@ -18,19 +18,19 @@ use super::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS};
 use crate::base::limits::SENDFILE_BYTES;
 use crate::base::sharing::Party;
 
-/// The reads ahead that run.
+/// The running read-ahead tasks.
 #[derive(Default)]
 pub(super) struct ReadAheads(Mutex<Vec<ReadAhead>>);
 
 struct ReadAhead {
     log: LogId,
     start: Offset,
-    /// Everything from the start to here is verified. Closed when the read has ended.
+    /// The offset up to which the read-ahead has verified the records. The channel closes when it ends.
     reached: watch::Receiver<Offset>,
 }
 
 impl ReadAhead {
-    /// Whether it has read this offset, or reads it now.
+    /// Whether this read-ahead has read the offset, or reads it now.
     fn has_come_to(&self, log: LogId, offset: Offset) -> bool {
         self.log == log && (self.start..=*self.reached.borrow()).contains(&offset)
     }

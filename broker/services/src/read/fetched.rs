@@ -3,7 +3,7 @@
 //! A partition that was read to its end *rests*: it costs nothing until its replica reports a change, the consumer asks for
 //! something else, or the [`Basis`] is another. All others are *due*.
 //!
-//! Invariant: partitions are served in turn. Those that returned records move to the end of the order.
+//! Invariant: partitions are served round-robin. Those that returned records move to the end of the order.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -27,7 +27,7 @@ const TOPIC_BYTES: usize = 300;
 /// One partition of a fetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionRequest {
-    /// Shared by all partitions of the topic in a request.
+    /// The topic's name, shared by all its partitions in a request.
     pub topic: Arc<str>,
     pub topic_id: Uuid,
     pub partition: i32,
@@ -37,7 +37,7 @@ pub struct PartitionRequest {
     pub max_bytes: usize,
 }
 
-/// All that decides the result of a read beside the partition and the request for it.
+/// The inputs that decide the result of a fetch for all its partitions. If they change, every partition is read again.
 pub struct Basis {
     pub image: Weak<Image>,
     pub login: Weak<Session>,
@@ -57,30 +57,31 @@ struct Offsets {
 
 struct FetchedPartition {
     request: PartitionRequest,
-    /// Its place in the order.
+    /// The partition's position in the round-robin order.
     turn: u64,
     replica: Option<Weak<dyn Partition>>,
     watch: Option<Arc<Watch>>,
-    /// What the last read has found, while it rests.
+    /// The offsets of the last read, while the partition is read to its end and need not be read again.
     resting: Option<Offsets>,
-    /// `None` before the first response, and after an error.
+    /// The offsets last sent to the consumer. `None` before the first response, and after an error.
     sent: Option<Offsets>,
 }
 
-/// A partition is known by its slot, which stays the same until the consumer forgets it.
+/// The partitions of a fetch or of a fetch session. Each has a slot, which stays the same until the consumer forgets
+/// it.
 pub struct FetchedPartitions {
     slots: Vec<Option<FetchedPartition>>,
     free_slots: Vec<usize>,
     by_topic: BTreeMap<(Arc<str>, Uuid), BTreeMap<i32, usize>>,
     topic_bytes: usize,
     next_turn: u64,
-    /// Each slot that is due, and perhaps free ones.
+    /// The slots of the partitions that have to be read. May include free slots.
     due: Vec<usize>,
-    /// Each resting slot whose offsets the consumer does not know, and perhaps others.
+    /// The slots of idle partitions whose current offsets the consumer does not know. May include others.
     unsent: Vec<usize>,
     basis: Option<Basis>,
     pub waiter: Arc<FetchWaiter>,
-    /// What it has of the memory for fetches that wait.
+    /// This fetch's part of the memory for waiting fetches.
     pub(super) memory: Option<Permit>,
 }
 
@@ -145,12 +146,13 @@ impl FetchedPartitions {
         &self.get(slot).request
     }
 
-    /// The replica that was last watched, unless it has gone offline since. Another one may then have its place.
+    /// Returns the replica that was last watched for a slot, unless it has gone offline since and may have been
+    /// replaced.
     pub fn replica(&self, slot: usize) -> Option<Arc<dyn Partition>> {
         self.get(slot).replica.as_ref()?.upgrade().filter(|replica| !replica.is_offline())
     }
 
-    /// Call this before the read, so that no change between the two is missed.
+    /// Subscribes a slot to the changes of its replica. Call this before the read, so that no change is missed.
     pub fn watch(&mut self, slot: usize, replica: &Arc<dyn Partition>) {
         let watch = replica.waiters().watch(&self.waiter, slot);
         let partition = self.get_mut(slot);
@@ -158,7 +160,7 @@ impl FetchedPartitions {
         partition.replica = Some(Arc::downgrade(replica));
     }
 
-    /// Lets a watched partition rest that has nothing to send but these offsets.
+    /// Marks a partition as read to its end, so that it is skipped until its replica reports a change.
     pub fn rest(&mut self, slot: usize, data: &PartitionData) {
         let partition = self.get_mut(slot);
         let was_unsent = partition.unsent_offsets().is_some();
@@ -208,7 +210,7 @@ impl FetchedPartitions {
         topics
     }
 
-    /// Returns whether this is news to the consumer.
+    /// Records the offsets that a response sends for a partition. Returns whether they are new to the consumer.
     fn note_sent(&mut self, slot: usize, data: &PartitionData) -> bool {
         let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
         if has_records {
@@ -220,7 +222,7 @@ impl FetchedPartitions {
         has_records || is_urgent(data) || known != Some(offsets)
     }
 
-    /// The partitions of a topic that is named twice stay together.
+    /// Adds the partitions of a request's topics. Those of a topic that is named twice stay together.
     fn add_topics(&mut self, topics: &[FetchTopic]) {
         let mut first_places = BTreeMap::new();
         let mut ordered = Vec::with_capacity(topics.len());
@@ -291,7 +293,7 @@ impl FetchedPartitions {
 }
 
 impl PartitionRequest {
-    /// Both must be of one fetch or session.
+    /// Whether two partitions have the same topic. Both must belong to the same fetch or session.
     pub fn has_topic_of(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.topic, &other.topic) && self.topic_id == other.topic_id
     }

@@ -6,24 +6,26 @@ use std::time::Duration;
 pub(super) const ACKNOWLEDGED_WAIT: Duration = Duration::from_secs(5);
 /// Memory for fetches of bytes that are not in the page cache, or not verified yet.
 pub(super) const COLD_BYTES: usize = 64 << 20;
-/// How far the node reads ahead of a consumer of such bytes: at most so many fetches and bytes, but at least one fetch.
+/// How many fetches the node reads ahead of a consumer of uncached records, at most.
 pub(super) const READ_AHEAD_FETCHES: usize = 16;
+/// How many bytes the node reads ahead of a consumer of uncached records at most, unless one fetch is larger.
 pub(super) const READ_AHEAD_BYTES: usize = 16 << 20;
 /// Logs that are read ahead at the same time.
 pub(super) const READ_AHEADS: usize = 8;
 /// The partitions of fetches that wait may take this much even while memory is short.
 pub(super) const LEAST_WAITING_BYTES: usize = 16 << 20;
-/// Up to this size, they are within the memory of their connection.
+/// A waiting fetch whose partitions take at most this much memory needs no permit: it counts as part of its connection.
 pub(super) const SMALL_FETCH_BYTES: usize = 16 << 10;
-/// The lack of that memory is logged at most this often.
+/// Minimum interval between log lines that say that fetches lack the memory to wait, so that consumers poll.
 pub(super) const POLLING_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// What a search by time counts as in the memory for reads from the disk.
 pub(super) const TIME_SEARCH_BYTES: usize = 2 << 20;
 /// A block from the bucket that was not read to its end stays in memory until nobody has asked for it for this long.
 pub(super) const REMOTE_PIN_TIME: Duration = Duration::from_secs(5);
-/// The longest time for which such a block is sure to stay, however often readers ask for it.
+/// The longest time for which an unfinished block from the bucket is protected from eviction, however often readers ask
+/// for it.
 pub(super) const REMOTE_LONGEST_PIN_TIME: Duration = Duration::from_secs(60);
-/// How long a reader with more than its share keeps a new block.
+/// How long a newly downloaded block is protected from eviction if its reader exceeds its fair share of the cache.
 pub(super) const REMOTE_GRACE: Duration = Duration::from_millis(500);
 /// Blocks and trailers are freed when nobody has asked for them for this long.
 pub(super) const REMOTE_IDLE_TIME: Duration = Duration::from_secs(60);
@@ -41,7 +43,7 @@ pub(super) const REMOTE_BLOCKS_AHEAD: usize = 3;
 pub(super) const REMOTE_SMALLEST_BLOCK: usize = 64 << 10;
 /// Responses hold copies of small parts of blocks up to this size in all, and beyond it the blocks themselves.
 pub(super) const REMOTE_COPIED_BYTES: usize = 64 << 20;
-/// With more entries in the cache, trailers go as early as blocks may.
+/// Once the bucket cache has more entries than this, the trailers of objects expire as early as blocks may.
 pub(super) const REMOTE_TRAILERS: usize = 2000;
-/// Most entries of the cache, with the downloads that wait. Further readers wait for a place.
+/// Most entries of the cache, with the downloads that wait. Further readers wait for a free entry.
 pub(super) const REMOTE_ENTRIES: usize = 50_000;

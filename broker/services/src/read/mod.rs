@@ -69,7 +69,7 @@ impl Records {
         }
     }
 
-    /// Their length in bytes.
+    /// The length of the batches in bytes.
     pub fn length(&self) -> usize {
         match self {
             Self::Local(slice) => slice.length,
@@ -77,7 +77,7 @@ impl Records {
         }
     }
 
-    /// Returns how much of them a response copies into memory. The others stay in their file or block.
+    /// Returns how many bytes of the batches a response copies into memory. The rest stays in its file or block.
     pub fn copied_bytes(&self) -> usize {
         match self {
             Self::Local(slice) if slice.length < SENDFILE_BYTES => slice.length,
@@ -142,7 +142,7 @@ impl Reads {
         self.records(party, partition, partition.find(offsets, max_bytes, at_least_one, isolation))
     }
 
-    /// Like [`Self::find`], if the batches are on the disk. [`Self::bytes`] reads them.
+    /// Finds whole batches from the start of `offsets`, if they are on the local disk. [`Self::bytes`] reads them.
     pub fn find_local(
         &self,
         partition: &Arc<dyn Partition>,

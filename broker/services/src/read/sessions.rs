@@ -33,12 +33,13 @@ pub(crate) type Owner = Option<Arc<Session>>;
 
 struct FetchSession {
     epoch: i32,
-    /// Whether its partitions are known by topic id. Neither side can match them with those of a request by name.
+    /// Whether the session names its partitions by topic id. Neither side can match these with those of a request by
+    /// name.
     by_id: bool,
-    /// `None` during a fetch, and after one that was given up.
+    /// The session's partitions. `None` during a fetch, and after a cancelled one.
     partitions: Option<FetchedPartitions>,
     used: Instant,
-    /// Memory that its partitions use.
+    /// The memory that the session's partitions use.
     bytes: usize,
     /// The client, if ACLs limit what it may do.
     owner: Owner,
@@ -54,7 +55,7 @@ pub struct SessionRequest {
 /// All sessions, limited in number and memory.
 pub struct Sessions(RwLock<SessionTable>);
 
-/// Its lock is taken before that of a session.
+/// The fetch sessions by id. Its lock is taken before that of a session.
 struct SessionTable {
     sessions: BTreeMap<i32, Arc<Mutex<FetchSession>>>,
     max_sessions: usize,
@@ -99,7 +100,8 @@ impl Sessions {
         self.0.write().make_room(0, 0);
     }
 
-    /// `by_id` says whether the version of the request has topic ids instead of names.
+    /// Starts, continues or ends the session that a fetch request names. `by_id` says whether the request's version has
+    /// topic ids instead of names.
     pub fn begin(
         &self,
         request: &FetchRequest,
@@ -146,7 +148,7 @@ impl Sessions {
 }
 
 impl FetchSession {
-    /// After the error, a consumer starts a new session.
+    /// Takes the partitions out of the session for one fetch. After an error, the consumer starts a new session.
     fn take_partitions(&mut self, epoch: i32, by_id: bool, now: Instant) -> Result<FetchedPartitions, ErrorCode> {
         if self.epoch == epoch && self.by_id != by_id {
             return Err(ErrorCode::FetchSessionTopicIdError);
@@ -159,7 +161,7 @@ impl FetchSession {
 }
 
 impl SessionTable {
-    /// Gives a request a session, if there is room.
+    /// Gives a request a session, if the limits on sessions allow another.
     fn create(&mut self, request: &mut SessionRequest, by_id: bool, owner: Owner, now: Instant) {
         let bytes = request.partitions.bytes();
         let is_full = self.sessions.len() >= self.max_sessions
@@ -205,7 +207,7 @@ impl SessionTable {
     }
 }
 
-/// Returns what stays the same when a client connects again.
+/// Returns the identity of a session's owner, which stays the same when the client reconnects.
 fn identity(owner: &Owner) -> Option<(&str, &str)> {
     owner.as_ref().map(|client| (client.principal.as_str(), client.host.as_str()))
 }

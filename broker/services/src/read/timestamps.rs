@@ -67,7 +67,8 @@ impl Reads {
         }
     }
 
-    /// Like [`Self::find_timestamp`], on the disk alone. Blocks the thread. `None` if the bucket may have the record.
+    /// Finds the first record with this timestamp or a later one on the local disk. Blocks the thread. `None` if the
+    /// bucket may have the record.
     pub fn find_local_timestamp(
         &self,
         partition: &Arc<dyn Partition>,

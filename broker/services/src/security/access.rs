@@ -33,7 +33,7 @@ impl Resource<'_> {
         }
     }
 
-    /// Returns all operations that make sense for it, one bit for each of Kafka's.
+    /// Returns all operations that apply to this kind of resource, one bit for each of Kafka's.
     pub fn operations(self) -> i32 {
         match self {
             Self::Topic(_) => 3576,

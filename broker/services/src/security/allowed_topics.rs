@@ -9,14 +9,14 @@ use parking_lot::Mutex;
 
 use super::limits::REMEMBERED_TOPICS;
 
-/// The decisions for one session. They are no part of its value: a copy starts without any, and comparisons ignore them.
+/// A cache of one session's ACL decisions for topics. A clone starts empty, and comparisons ignore the content.
 #[derive(Debug, Default)]
 pub struct AllowedTopics(Mutex<Decisions>);
 
 #[derive(Debug, Default)]
 struct Decisions {
-    /// The rules and members that have decided. While this points at them, each change gives them another address. Their epoch
-    /// would not do: the rehearsal of a restore counts it up in a copy.
+    /// The ACLs and group members that the cached decisions are based on. While this pointer exists, each change gives
+    /// them another address. Their epoch would not do: a test restore raises it in a copy.
     decided_by: Weak<Security>,
     operations: BTreeMap<String, Vec<Operation>>,
 }

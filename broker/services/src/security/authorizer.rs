@@ -67,7 +67,7 @@ impl Authorizer {
         access
     }
 
-    /// Returns a client whose view of the topics its rights limit.
+    /// Returns the identity by which a response is filtered for a client that may not see all topics.
     pub fn viewer(&self, session: &Session) -> Viewer {
         let Session { principal, host, token_groups, .. } = session;
         let allows_without_rules = self.settings.allows_without_rules;

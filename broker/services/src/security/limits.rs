@@ -2,22 +2,26 @@
 
 use std::time::Duration;
 
-/// Longest session of a token, whatever it says.
+/// Longest session of a login with a token, even if the token expires later.
 pub(super) const TOKEN_TIME: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 /// Time limit for the answer of an identity provider.
 pub(super) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
-/// Shortest time between two readings of its keys because of tokens that none of them has signed, and how long their logins wait.
+/// Minimum interval between two fetches of the identity provider's keys that tokens with an unknown key trigger.
 pub(super) const KEY_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a login with an unknown key waits for the next fetch of the keys.
 pub(super) const KEY_WAIT: Duration = Duration::from_secs(5);
 /// How long a node keeps the provider's description of itself, and a failure to get it.
 pub(super) const DISCOVERY_TIME: Duration = Duration::from_secs(60);
 pub(super) const DISCOVERY_RETRY: Duration = Duration::from_secs(1);
-/// How long a login waits for the provider's UserInfo, how long an answer is kept, and how many are.
+/// How long a login waits for the identity provider's UserInfo.
 pub(super) const USER_INFO_WAIT: Duration = Duration::from_secs(4);
+/// How long a UserInfo response is cached.
 pub(super) const USER_INFO_TIME: Duration = Duration::from_secs(60);
+/// How many UserInfo responses are cached.
 pub(super) const USER_INFOS: usize = 128;
-/// Number of passwords that need not be hashed again, and for how long.
+/// How many verified passwords are cached, so that they need not be hashed again.
 pub(super) const KNOWN_PASSWORDS: usize = 10_000;
+/// How long a verified password is cached.
 pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);
 /// Events of the last minute that the audit log tells apart.
 pub(super) const AUDIT_EVENTS: usize = 10_000;
@@ -27,9 +31,11 @@ pub(super) const AUDIT_LINES: usize = 100_000;
 pub(super) const AUDIT_LINE_BYTES: usize = 1024;
 /// Lines that go to the file of the audit log in one write.
 pub(super) const AUDIT_LINES_PER_WRITE: usize = 1000;
-/// Series of commits without a member that a node tells apart, the pause that ends one, and how many of its commits are reported.
+/// How many series of offset commits without a group member a node tracks.
 pub(super) const COMMIT_SERIES: usize = 50_000;
+/// The pause that ends a series of commits without a member.
 pub(super) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);
+/// How many commits of a series without a group member the audit log reports as resets.
 pub(super) const RESETS_OF_A_SERIES: u32 = 3;
 /// Bytes of the groups in a token, each with its quotes and a comma.
 pub const TOKEN_GROUP_BYTES: usize = 64 * 1024;

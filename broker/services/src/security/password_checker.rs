@@ -24,7 +24,8 @@ use crate::base::sharing::{Hold, Party, Pool, Pools};
 /// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.
 const NICENESS: i32 = 10;
 
-/// Remembered passwords, each as an HMAC of user, password and credential, so that it is forgotten with the credential.
+/// Verifies PLAIN passwords. It caches correct ones as an HMAC of user, password and credential, so that an entry is
+/// void once the credential changes.
 pub struct PasswordChecker {
     key: hmac::Key,
     known: Mutex<BTreeMap<Vec<u8>, Instant>>,

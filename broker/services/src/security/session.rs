@@ -21,17 +21,17 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 /// Who a connection belongs to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Session {
-    /// As in `User:orders`.
+    /// The client's principal, such as `User:orders`.
     pub principal: String,
     /// What people call the user, if an identity provider has said that. It decides nothing.
     pub name: Option<String>,
     /// The client's address, as ACLs name it.
     pub host: String,
-    /// Whether it may do everything, whatever the ACLs say.
+    /// Whether the client may do everything, whatever the ACLs say.
     pub is_administrator: bool,
     /// How the client logged in, if it did.
     pub login: Option<Login>,
-    /// The groups in its token. The image has the cluster's own groups.
+    /// The groups in the client's token. The cluster's own user groups are in the metadata image.
     pub token_groups: TokenGroups,
     pub allowed_topics: AllowedTopics,
 }
@@ -43,7 +43,7 @@ pub struct Login {
     pub user: String,
     pub proof: Proof,
     pub at: Instant,
-    /// When the client has to have logged in again.
+    /// The deadline for re-authentication, if there is one.
     pub ends: Option<Instant>,
 }
 
@@ -86,7 +86,7 @@ impl Session {
         Self { principal, is_administrator, ..Self::anonymous(address) }
     }
 
-    /// The client for which the nodes go on working after its connection has ended.
+    /// Returns a session for the owner of work that the nodes continue after the owner's connection has ended.
     pub fn of_owner(owner: &Owner) -> Self {
         Self {
             token_groups: owner.token_groups(),

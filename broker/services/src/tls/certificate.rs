@@ -24,7 +24,7 @@ use crate::base::clocks::Clocks;
 use crate::base::page::Page;
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, TlsSettings};
 
-/// What the settings point to, as it was read last.
+/// The certificate, key and CAs that the TLS settings name, as they were last read.
 #[derive(Clone, PartialEq, Eq)]
 struct CertificateFiles {
     certificate: KeyStore,
@@ -33,7 +33,7 @@ struct CertificateFiles {
     revoked: Option<KeyStore>,
 }
 
-/// What new connections use.
+/// The TLS configurations that new connections use.
 struct TlsCredentials {
     chain: Vec<CertificateDer<'static>>,
     server: Arc<ServerConfig>,
@@ -46,14 +46,14 @@ struct TlsCredentials {
 struct LastReading {
     files: Result<CertificateFiles, String>,
     is_settled: bool,
-    /// Why they are not used, once that has been logged.
+    /// Why the files are not used, once that has been logged.
     problem: Option<String>,
 }
 
 /// A certificate with its key, from the settings of a listener or of the port for other nodes.
 pub struct Certificate {
     settings: TlsSettings,
-    /// The listeners that present it, with the hosts that they advertise.
+    /// The listeners that present this certificate, with the hosts that they advertise.
     listeners: Vec<(String, String)>,
     /// The nodes of the cluster, if they know each other by certificates like this one.
     nodes: Option<NodeList>,
@@ -181,7 +181,7 @@ impl Certificate {
         self.current.lock().client.clone()
     }
 
-    /// Changes with each new certificate.
+    /// Returns a receiver that is notified of each new certificate.
     pub fn renewals(&self) -> watch::Receiver<()> {
         self.renewals.subscribe()
     }
@@ -252,7 +252,8 @@ impl Certificate {
         expiries
     }
 
-    /// Connections that are open outlast their certificate, which hides the problem until the next restart.
+    /// Logs a warning if a certificate expires soon. Open connections outlast their certificate, which would hide the
+    /// problem until the next restart.
     fn warn_of_expiry(&self) {
         let mut warned = self.warned_of_expiry.lock();
         if warned.is_some_and(|at| at.elapsed() < EXPIRY_WARNING) {

@@ -22,7 +22,7 @@ impl CertificateVerifier {
         Self { subjects: trust.issuers(), trust: Arc::new(trust), is_required }
     }
 
-    /// Returns the same checks for the connections that this node opens to others.
+    /// Returns a verifier with the same trust, for the connections that this node opens to other nodes.
     pub(super) fn for_other_nodes(&self) -> ServerVerifier {
         ServerVerifier { trust: Arc::clone(&self.trust), expected: Expected::Node }
     }

@@ -1,4 +1,4 @@
-//! Splits the bytes that were fetched from a partition into checked batches, as many as the buffer has room for.
+//! Splits the bytes that were fetched from a partition into checked batches, as many as fit into the buffer.
 
 use std::collections::VecDeque;
 

@@ -12,19 +12,19 @@ use tokio::time::Instant;
 
 use crate::record::ConsumerRecord;
 
-/// Beyond this many records that have not started, or this many bytes of them, a partition gets more only while it has
-/// less than an equal part of that.
+/// Limit for the records that wait for a worker. Beyond it, only a partition with less than an equal share gets more.
 const MAX_WAITING_RECORDS: usize = 10_000;
+/// Limit for the bytes of the records that wait for a worker; see [`MAX_WAITING_RECORDS`].
 const MAX_WAITING_BYTES: usize = 64 << 20;
-/// The end of a partition that is not stopping.
+/// The stop threshold of a partition that is not stopping: higher than any job's number.
 const NO_END: u64 = u64::MAX;
 
 pub(super) struct Job {
     pub(super) record: ConsumerRecord,
     pub(super) slot: usize,
-    /// The order of arrival. Offsets may go back, after a truncation.
+    /// The job's number in the order of arrival. Offsets would not do, because they may go back after a truncation.
     number: u64,
-    /// The end of its partition.
+    /// The job number from which the partition starts no more jobs.
     end: watch::Receiver<u64>,
 }
 
@@ -42,7 +42,7 @@ impl Job {
 #[derive(Default)]
 pub(super) struct Backlog {
     partitions: BTreeMap<usize, PartitionJobs>,
-    /// The partitions with ready jobs, each once. They take turns.
+    /// The partitions with ready jobs, each once, in round-robin order.
     turns: VecDeque<usize>,
     next_number: u64,
     waiting: Amount,
@@ -50,9 +50,10 @@ pub(super) struct Backlog {
 
 #[derive(Default)]
 struct PartitionJobs {
-    /// Offsets by number.
+    /// The offsets of unfinished jobs, by job number.
     unfinished: BTreeMap<u64, i64>,
-    /// By number. The oldest go first, so that commits advance. In boxes, because the map moves its entries often.
+    /// The jobs that may start, by number. The oldest go first, so that commits advance. In boxes, because the map
+    /// moves its entries often.
     ready: BTreeMap<u64, Box<Job>>,
     /// The keys with a job that is ready or running, and the jobs behind that one.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
@@ -61,7 +62,7 @@ struct PartitionJobs {
     /// The highest number of a job that has started.
     last_started: u64,
     waiting: Amount,
-    /// No job from this number on starts.
+    /// The job number from which no more jobs start.
     end: watch::Sender<u64>,
 }
 
@@ -82,7 +83,7 @@ impl Amount {
         self.bytes -= bytes;
     }
 
-    /// Returns whether this many times the amount is below the limits.
+    /// Whether `times` this number of records and bytes is below the limits for waiting records.
     fn fits(&self, times: usize) -> bool {
         self.records.saturating_mul(times) < MAX_WAITING_RECORDS && self.bytes.saturating_mul(times) < MAX_WAITING_BYTES
     }
@@ -158,7 +159,7 @@ impl Backlog {
         self.stop_at(slot, 0);
     }
 
-    /// Starts only the jobs that come before one that has started. Without them, that one could not be committed.
+    /// Starts only the jobs that precede one that has started, because that one cannot be committed without them.
     pub(super) fn drain(&mut self, slot: usize) {
         let end = self.jobs_of(slot).last_started;
         self.stop_at(slot, end);

@@ -20,19 +20,20 @@ pub(super) enum Direction {
 pub(super) struct Handover {
     pub(super) direction: Direction,
     pub(super) partitions: Vec<TopicPartition>,
-    /// For revoked partitions, it gets their last commit.
+    /// Signals that the worker is done. For revoked partitions, it sends the task of their last commit.
     pub(super) done: oneshot::Sender<JoinHandle<Result<()>>>,
 }
 
 pub(super) struct HandoverListener {
     pub(super) worker: mpsc::Sender<Handover>,
-    /// The group waits no longer for a revocation.
+    /// The longest time for which the group waits for a revocation.
     pub(super) time_limit: Duration,
     pub(super) of_application: Option<Arc<dyn RebalanceListener>>,
 }
 
 impl HandoverListener {
-    /// The channel closes when the worker is done with these partitions, or has ended.
+    /// Tells the worker about a change of the assignment. The returned channel closes when it is done with these
+    /// partitions, or has ended.
     async fn hand_over(
         &self,
         direction: Direction,

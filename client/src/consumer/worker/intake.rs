@@ -1,4 +1,4 @@
-//! The records that were fetched for a worker, until its backlog has room for them.
+//! The records that were fetched for a worker, until its backlog has space for them.
 //!
 //! They wait by partition, so that a slow one is not in the way of the others. They count against the consumer's
 //! buffer, and a partition is not fetched while it has more than its part of that.
@@ -19,9 +19,9 @@ const EVICTION_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Intake {
     shared: Arc<Shared>,
     buffer_bytes: usize,
-    /// By slot. None of them is empty.
+    /// The fetched records of each partition, by slot. No entry is empty.
     partitions: BTreeMap<usize, Unread>,
-    /// The slots that are paused because they had to make room.
+    /// The slots of the partitions that are paused because their records were evicted from the buffer.
     paused: BTreeSet<usize>,
     evicted_at: Instant,
 }

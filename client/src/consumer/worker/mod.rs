@@ -28,7 +28,7 @@ use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_
 use crate::record::ConsumerRecord;
 use crate::supervision::Supervisor;
 
-/// With their pauses, these take about eight seconds.
+/// How often a record is attempted. With their backoffs, the attempts take about eight seconds.
 const ATTEMPTS: u32 = 6;
 /// How often the worker tells the group that it is alive, and looks whether a commit is due.
 const TICK: Duration = Duration::from_millis(100);
@@ -106,7 +106,7 @@ impl ConsumerBuilder {
 
 enum JobOutcome {
     Finished,
-    /// Its partition was given up between two attempts.
+    /// The record's partition was revoked or stopped between two attempts.
     Interrupted,
     Failed(WorkError),
 }
@@ -119,7 +119,7 @@ struct Worker {
     intake: Intake,
     backlog: Backlog,
     tasks: JoinSet<(Job, JobOutcome)>,
-    /// It waits for the running calls of these slots.
+    /// A pending revocation, with the slots whose running calls it waits for.
     revocation: Option<(Handover, Vec<usize>)>,
     drain_requests: mpsc::Receiver<DrainRequest>,
     /// Since when the group has waited for the calls of each slot.
@@ -132,9 +132,10 @@ struct Worker {
     without_records: BTreeSet<usize>,
     commit_interval: Duration,
     committed_at: Instant,
-    /// Its start is committed at once. After a crash, a new group would otherwise begin at the end again.
+    /// Whether a new partition's start offset has to be committed at once. After a crash, a new group would otherwise
+    /// begin at the end again.
     has_new_partition: bool,
-    /// Has at most one task.
+    /// The commit in progress. The set has at most one task.
     commit: JoinSet<Result<()>>,
     is_stopping: bool,
     failure: Option<Error>,

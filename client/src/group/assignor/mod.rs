@@ -17,7 +17,7 @@ use crate::property;
 pub enum Assignor {
     /// Consecutive partitions of each topic, so that one member gets the same partition numbers of several topics.
     Range,
-    /// The partitions of all topics in turn.
+    /// The partitions of all topics are dealt out to the members one by one.
     RoundRobin,
     /// As balanced as possible with as few moves as possible. If all members support nothing else, a rebalance
     /// interrupts only the partitions that move.

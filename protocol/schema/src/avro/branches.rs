@@ -28,7 +28,8 @@ impl AvroSchema {
         self.names(self.root, &json, &mut encoder).map(|names| names.to_string())
     }
 
-    /// In `json`, each value of a union with a choice has a wrapper.
+    /// Returns the union branches in `json` that the encoder would not choose by itself. In `json`, each value of a
+    /// union with several non-null branches is wrapped in an object that names its branch.
     fn names<'a>(&self, id: TypeId, json: &'a Json, encoder: &mut Encoder<'a>) -> Option<Names> {
         let parts: Vec<(String, TypeId, &Json)> = match (&self.types[id].kind, &json.value) {
             (Kind::Union(branches), _) if !has_choice(&self.types, branches) => {
@@ -82,7 +83,8 @@ pub(super) fn has_unclear_unions(types: &[Arc<Type>]) -> bool {
     })
 }
 
-/// Finds the values that `names` is about. A name without a value does not count, since the record may have been edited.
+/// Maps each value of `json` to the union branch that `names` gives it. A name without a value is ignored, since the
+/// record may have been edited.
 pub(super) fn find<'a>(json: &Json, names: &'a Json, named_branches: &mut NamedBranches<'a>) {
     match (&names.value, &json.value) {
         (Value::String(label), _) => {

@@ -13,7 +13,8 @@ use super::logical::Logical;
 use super::types::{Enum, Field, Kind, Record, Type, TypeId, branches};
 use crate::{Problem, Role, SchemaError, Steps, limits};
 
-/// A pair costs one more step for each so many that are stored, so the steps also limit memory, to a million pairs.
+/// Each pair of types costs one more step per this many stored pairs, so the step limit also bounds memory, to a
+/// million pairs.
 const PAIRS_PER_STEP: usize = 50_000;
 
 impl AvroSchema {
@@ -44,11 +45,11 @@ impl AvroSchema {
     }
 }
 
-/// What it takes for a pair to be readable.
+/// A condition for a reader's type to be able to read a writer's type.
 enum Need<'a> {
-    /// Nothing helps, unless it is only a warning.
+    /// The types differ, which makes them incompatible unless the difference is only a warning.
     Differs(Step<'a>, Difference<'a>),
-    /// One of these has to be readable. There is at least one, and the closest comes first.
+    /// One of these pairs of types has to be readable. There is at least one, and the closest comes first.
     AnyOf(Step<'a>, Vec<Pair>),
 }
 
@@ -61,10 +62,10 @@ enum Step<'a> {
     Values,
 }
 
-/// A pair that a report has reached, and the way to it.
+/// A pair of a reader's and a writer's type that the report has reached, with the path to it.
 struct Visit<'a> {
     pair: Pair,
-    /// The index of the visit before it.
+    /// The index of the visit that led to this one.
     parent: usize,
     step: Step<'a>,
 }
@@ -124,7 +125,8 @@ impl<'a> AvroComparison<'a> {
         Ok(failed)
     }
 
-    /// Visits each pair once, by its shortest path, and takes the closest pair of each choice that it `follows`.
+    /// Collects the differences that `reports` accepts. Visits each pair of types once, by its shortest path, and takes
+    /// the closest pair of each choice that `follows` accepts.
     fn report(
         &mut self,
         follows: impl Fn(&[Pair]) -> bool,
@@ -211,14 +213,16 @@ impl<'a> AvroComparison<'a> {
         Ok(needs)
     }
 
-    /// Whether both are records, enums, fixed, arrays or maps. Only the root and such pairs are stored.
+    /// Whether both types are records, both enums, both fixed, both arrays or both maps. Only the root and such pairs
+    /// are stored.
     fn is_same_kind(&self, pair: Pair) -> bool {
         let (reader, writer) = self.sides.types(pair);
         let is_union = matches!(reader.kind, Kind::Union(_));
         discriminant(&reader.kind) == discriminant(&writer.kind) && !reader.is_primitive() && !is_union
     }
 
-    /// Adds the needs of two types of any kind: each branch of the writer needs a branch of the reader.
+    /// Adds the conditions for one pair of types: each union branch of the writer needs a branch of the reader that can
+    /// read it.
     fn part(&mut self, step: Step<'a>, pair: Pair, needs: &mut Vec<Need<'a>>) -> Result<(), SchemaError> {
         let readers = branches(self.sides.reader, &pair.reader);
         let writers = branches(self.sides.writer, &pair.writer);
@@ -305,7 +309,7 @@ fn field_types(reader: &Field, writer: &Field) -> Pair {
     Pair { reader: reader.type_id, writer: writer.type_id }
 }
 
-/// A long name takes longer to hash.
+/// Returns the steps charged for looking up these names. A long name takes longer to hash.
 fn lookup_steps<'a>(names: impl Iterator<Item = &'a String>) -> usize {
     names.map(|name| 1 + name.len() / 64).sum()
 }
@@ -314,7 +318,7 @@ fn alias_count(reader: &Type) -> usize {
     reader.named.as_ref().map_or(0, |named| named.aliases.len())
 }
 
-/// The namespace counts only in an alias.
+/// Whether two types match by simple name or by an alias of the reader. The namespace counts only in an alias.
 fn names_match(reader: &Type, writer: &Type) -> bool {
     let Some(reader) = &reader.named else { return true };
     let Some(writer) = &writer.named else { return true };

@@ -36,11 +36,14 @@ struct Decoder<'a, 'out, const PRINTS: bool> {
     out: &'out mut Vec<u8>,
     /// Where this record starts in `out`.
     start: usize,
-    /// Without `PRINTS`, the least that the JSON would have: it counts a number as one digit, and no escapes.
+    /// When only validating, a lower bound for the length of the JSON: a number counts as one digit, and escapes do not
+    /// count.
     unprinted_bytes: usize,
-    /// A null and a record take no input, so the input alone does not limit the work.
+    /// How many more fields may be decoded. A null and a record take no input, so the input alone does not limit the
+    /// work.
     fields_left: usize,
-    /// Whether each branch of a union with a choice stands in a wrapper, and not only records and maps.
+    /// Whether every value of a union with several non-null branches is wrapped in an object that names its branch, and
+    /// not only records and maps.
     names_branches: bool,
 }
 
@@ -183,7 +186,8 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
         Ok(())
     }
 
-    /// A negative count is followed by the size of the block, for readers that skip it.
+    /// Reads the item count of a block of an array or map. A negative count is followed by the block's size, for
+    /// readers that skip it.
     fn block_count(&mut self) -> Result<usize, Mismatch> {
         let count = self.long()?;
         if count < 0 {

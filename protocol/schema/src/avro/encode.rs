@@ -23,7 +23,7 @@ const ANY_PADDING: GeneralPurposeConfig =
 static BASE64: [GeneralPurpose; 2] =
     [GeneralPurpose::new(&STANDARD, ANY_PADDING), GeneralPurpose::new(&URL_SAFE, ANY_PADDING)];
 
-/// What it costs to put a mismatch into words, in steps.
+/// The steps that are charged for formatting the error message of a mismatch.
 const MISMATCH_STEPS: usize = 20;
 
 /// Encoded defaults, by their record and the index of their field.
@@ -36,7 +36,7 @@ impl AvroSchema {
         self.write(encoder, &json, names, payload)
     }
 
-    /// Like [`AvroSchema::encode`], for the tree of a Rust value.
+    /// Encodes the JSON tree of a Rust value as an Avro record.
     pub(crate) fn encode_typed(
         &self,
         json: &Json,
@@ -47,7 +47,7 @@ impl AvroSchema {
         self.write(encoder, json, names, payload)
     }
 
-    /// Leaves out the defaults that are invalid, or beyond the limits of one record.
+    /// Encodes the default values of all fields. Omits those that are invalid, or beyond the limits of one record.
     pub(super) fn encode_defaults(&self) -> Defaults {
         let mut encoder = Encoder::new(&self.types, Dialect::Default, self.text_bytes + self.referenced_bytes);
         let mut defaults = Defaults::new();
@@ -94,11 +94,12 @@ impl AvroSchema {
 /// How values are written in JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dialect {
-    /// As the decoder prints them.
+    /// Values are written as the decoder prints a record.
     Record,
-    /// As in a default: bytes are the characters up to U+00FF, and logical types do not count.
+    /// Values are written as in a field's default: bytes are the characters up to U+00FF, and logical types do not
+    /// count.
     Default,
-    /// A default, with no more checks than Java makes of it: any string passes for an enum, bytes or a fixed.
+    /// A field's default that is checked only as far as Java does: any string passes for an enum, bytes or a fixed.
     Check,
 }
 
@@ -120,8 +121,8 @@ pub(super) struct Encoder<'a> {
     out: Vec<u8>,
     depth: usize,
     steps_left: usize,
-    /// The branch for an object or array, or why none fits, if that took several tries. Without it, unions within unions would
-    /// cost exponential time.
+    /// A memo of the union branch for an object or array, or why none fits, if that took several tries. Without it,
+    /// nested unions would cost exponential time.
     choices: HashMap<(TypeId, *const Json), Result<Candidate<'a>, Mismatch>>,
     named_branches: NamedBranches<'a>,
 }
@@ -142,7 +143,7 @@ impl<'a> Encoder<'a> {
         Encoder::new(types, Dialect::Record, text_bytes)
     }
 
-    /// Returns the branch that a value without parts gets if none is named.
+    /// Returns the union branch that a scalar value gets if none is named.
     pub(super) fn first_fit(&mut self, branches: &[TypeId], json: &'a Json) -> Option<TypeId> {
         self.take_steps(branches.len() * cost(json)).ok()?;
         let candidates = self.candidates(branches, json);
@@ -370,7 +371,7 @@ impl<'a> Encoder<'a> {
         Some(Candidate { index, json: inner })
     }
 
-    /// Returns `None` if the type never takes such a value.
+    /// Rates how well a union branch suits a JSON value. Returns `None` if it never takes such a value.
     fn fit(&self, branch: &Type, json: &Json) -> Option<Fit> {
         let is_decimal = matches!(self.logical(branch), Some(Logical::Decimal { .. } | Logical::BigDecimal));
         let is_time = matches!(self.logical(branch), Some(Logical::Time(_)));
@@ -400,7 +401,7 @@ impl<'a> Encoder<'a> {
         }
     }
 
-    /// Appends a value that has no parts. Returns `None` if it does not fit.
+    /// Encodes a scalar value. Returns `None` if it does not fit the type.
     fn scalar(&mut self, current: &Type, json: &Json) -> Option<()> {
         match (&current.kind, &json.value) {
             (Kind::Null, Value::Null) => {}
@@ -443,7 +444,7 @@ impl<'a> Encoder<'a> {
         }
     }
 
-    /// Pads a decimal to `size` bytes.
+    /// Converts a JSON value to the content of an Avro `bytes` or `fixed`. Pads a decimal to `size` bytes.
     fn bytes(&self, current: &Type, json: &Json, size: usize) -> Option<Vec<u8>> {
         let decimal = || Decimal::parse(json.as_number().or(json.as_str())?);
         match self.logical(current) {
@@ -481,7 +482,8 @@ impl<'a> Encoder<'a> {
         Err(Mismatch::new("the value takes too many steps to encode; use smaller unions and defaults in the schema"))
     }
 
-    /// Reports the last try: that of the wrapper, if there is one.
+    /// Returns the error for a value that fits no branch of a union. It reports the last try, which is that of the
+    /// named branch if there is one.
     fn union_mismatch(&self, id: TypeId, json: &Json, mut tries: Vec<(TypeId, Mismatch)>) -> Mismatch {
         let is_object = json.as_object().is_some();
         match tries.pop() {
@@ -542,7 +544,7 @@ impl<'a> Encoder<'a> {
     }
 }
 
-/// The steps for one look at a value, without its parts.
+/// Returns the steps charged for examining one value, without its children.
 fn cost(json: &Json) -> usize {
     1 + json.as_str().or(json.as_number()).map_or(0, |text| text.len() / 64)
 }

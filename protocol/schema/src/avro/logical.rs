@@ -15,12 +15,13 @@ pub(super) enum Logical {
     },
     /// A decimal whose scale is in each value.
     BigDecimal,
-    /// In a fixed. In a string, a UUID is a string like any other.
+    /// A UUID in a `fixed`. In a string, a UUID is a string like any other.
     Uuid,
 }
 
 impl Logical {
-    /// Returns `None` for a logical type that is unknown or invalid, since the specification says to ignore those.
+    /// Parses a type's `logicalType`. Returns `None` for an unknown or invalid one, since the specification says to
+    /// ignore those.
     pub(super) fn parse(kind: &Kind, json: &Json) -> Option<Logical> {
         let time = match (json.get("logicalType")?.as_str()?, kind) {
             ("decimal", Kind::Bytes | Kind::Fixed(_)) => return decimal(kind, json),
@@ -40,7 +41,7 @@ impl Logical {
         Some(Logical::Time(time))
     }
 
-    /// Whether stored bytes mean the same in both. A decimal's precision only limits its values.
+    /// Whether stored bytes mean the same under both logical types. A decimal's precision only limits its values.
     pub(super) fn means_the_same(first: Option<Logical>, other: Option<Logical>) -> bool {
         match (first, other) {
             (Some(Logical::Decimal { scale, .. }), Some(Logical::Decimal { scale: other, .. })) => scale == other,

@@ -4,13 +4,13 @@ use std::fmt;
 
 use crate::RecordError;
 
-/// Boxed, so that a result stays small where all is well.
+/// The error for a value that does not fit its Avro type. It is boxed, so that results stay small.
 #[derive(Clone, Debug)]
 pub(super) struct Mismatch(Box<Details>);
 
 #[derive(Clone, Debug)]
 struct Details {
-    /// Such as `.items[2].price`.
+    /// The path of the value within its record, such as `.items[2].price`.
     path: String,
     message: String,
     is_ambiguity: bool,
@@ -22,7 +22,7 @@ impl Mismatch {
         Mismatch(Box::new(Details { path: String::new(), message: message.into(), is_ambiguity: false }))
     }
 
-    /// For a value that fits in more than one way.
+    /// Returns the error for a value that fits its type in more than one way.
     pub(super) fn ambiguity(message: String) -> Mismatch {
         Mismatch(Box::new(Details { path: String::new(), message, is_ambiguity: true }))
     }

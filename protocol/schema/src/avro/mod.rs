@@ -33,15 +33,15 @@ static IMPORTED: SharedTypes<Type> = SharedTypes::new();
 #[derive(Debug)]
 pub(crate) struct AvroSchema {
     types: Vec<Arc<Type>>,
-    /// The types before this one are those of the references.
+    /// The first type that the schema itself defines. Earlier types come from its references.
     first_own: TypeId,
     root: TypeId,
-    /// The full name of the root.
+    /// The full name of the root type.
     name: Option<String>,
     text_bytes: usize,
     referenced_bytes: usize,
     has_unclear_unions: bool,
-    /// They are encoded when the schema first reads the record of another.
+    /// The encoded default values. They are computed when this schema first reads a record of another schema.
     defaults: OnceLock<Defaults>,
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::types::Kind;
 
-/// Empty for none. Shared, since all types within a record inherit it.
+/// An Avro namespace; empty for none. It is shared, since all types within a record inherit it.
 pub(super) type Namespace = Arc<str>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -15,7 +15,7 @@ pub(super) struct Name {
 }
 
 impl Name {
-    /// Uses `namespace` only if `text` has no dot.
+    /// Parses a name. `namespace` applies only if `text` has no dot.
     pub(super) fn new(text: &str, namespace: &Namespace) -> Name {
         match text.rsplit_once('.') {
             Some((namespace, simple)) => Name { namespace: namespace.into(), simple: simple.to_owned() },
@@ -40,13 +40,14 @@ impl fmt::Display for Name {
     }
 }
 
-/// Like Java, and unlike the specification, this accepts the letters of all languages.
+/// Whether this is a valid Avro name. Like Java, and unlike the specification, it accepts the letters of all languages.
 pub(super) fn is_valid(name: &str) -> bool {
     name.starts_with(|first: char| first.is_alphabetic() || first == '_')
         && name.chars().all(|character| (character.is_alphanumeric() || character == '_') && character <= '\u{ffff}')
 }
 
-/// Java checks namespaces only since Avro 1.12, and connectors make them from the names of topics and tables.
+/// Whether a namespace is accepted. This is lenient: Java checks namespaces only since Avro 1.12, and connectors make
+/// them from the names of topics and tables.
 pub(super) fn is_valid_namespace(namespace: &str) -> bool {
     namespace
         .split('.')

@@ -50,7 +50,8 @@ impl AvroSchema {
         Ok(plain.annotated(connect_name.and_then(|(_, name)| Meaning::of_connect_name(name.as_str()?))))
     }
 
-    /// Leaves out what is always null, since a later schema may give it a type.
+    /// Returns the outline of a struct with these fields. Omits fields that are always null, since a later schema may
+    /// give them a type.
     fn struct_of(
         &self,
         fields: &mut dyn Iterator<Item = (String, TypeId)>,

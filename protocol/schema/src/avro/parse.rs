@@ -12,7 +12,8 @@ use super::types::{Attributes, Enum, Field, Kind, Named, Record, Type, TypeId};
 use crate::json::{Json, Value, print_string};
 use crate::{Checks, SchemaError, limits};
 
-/// The keys that are no attributes. Java drops those that a type has no use for, such as the `doc` of an array.
+/// The keys of a type's JSON that are not custom attributes. Java drops those that a type has no use for, such as the
+/// `doc` of an array.
 const TYPE_KEYS: [&str; 10] =
     ["type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"];
 const FIELD_KEYS: [&str; 6] = ["name", "type", "doc", "default", "order", "aliases"];
@@ -72,7 +73,8 @@ impl<'a> Parser<'a> {
         self.early_uses.iter().filter(|(name, _)| self.names[name].1 == NameState::Undefined)
     }
 
-    /// Two references may each contain the same type, and a schema may repeat a type that it also references.
+    /// Checks the types that are defined more than once. Two references may each contain the same type, and a schema
+    /// may repeat a type that it also references.
     fn check_redefinitions(&self) -> Result<(), SchemaError> {
         for &(first, later, position) in &self.redefinitions {
             if print::identity(self.types, first)? != print::identity(self.types, later)? {
@@ -401,12 +403,12 @@ fn attributes(json: &Json, is_reserved: impl Fn(&str) -> bool) -> Attributes {
     json.as_object().unwrap_or_default().iter().filter(|(key, _)| !is_reserved(key)).cloned().collect()
 }
 
-/// Java ignores a value of another type.
+/// Returns the string under a key. As in Java, a value of another type is ignored.
 fn optional_string(json: &Json, key: &str) -> Option<String> {
     json.get(key)?.as_str().map(str::to_owned)
 }
 
-/// Only a field of such a type may have its default in quotes, such as `"NaN"` or `"1.5"`.
+/// Whether the type is a float or a double, whose default may be in quotes, such as `"NaN"` or `"1.5"`.
 fn is_float(field_type: &Type) -> bool {
     matches!(field_type.kind, Kind::Float | Kind::Double)
 }

@@ -43,9 +43,9 @@ pub(super) fn too_deep() -> String {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Style {
     Java,
-    /// With full names, and with sorted attributes and aliases.
+    /// Prints full names, and sorts attributes and aliases.
     Normalized,
-    /// Normalized, and without docs, aliases and the default of an enum.
+    /// Prints the normalized form, without docs, aliases and the default of an enum.
     Identity,
 }
 
@@ -55,7 +55,7 @@ struct Printer<'a> {
     /// The named types before this one are printed by name. The others are defined where they first appear.
     first_inlined: TypeId,
     defined: HashSet<TypeId>,
-    /// The names whose definition has ended for a parser of the text so far.
+    /// The names whose definitions are completely printed so far.
     complete: HashSet<&'a Name>,
     limit_bytes: usize,
     out: String,
@@ -273,7 +273,8 @@ impl<'a> Printer<'a> {
     }
 }
 
-/// Java keeps an integer, and prints any other number as `Double.toString` does since Java 19.
+/// Spells a number as Java does: an integer stays, and any other number is printed like `Double.toString` since Java
+/// 19.
 fn java_number(text: &str) -> String {
     let number = match text.parse::<f64>() {
         Ok(number) if text.contains(['.', 'e', 'E']) => number,

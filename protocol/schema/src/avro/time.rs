@@ -17,7 +17,7 @@ pub(super) enum Time {
     Local(Unit),
 }
 
-/// Its value is the number of digits after the point.
+/// The precision of a time. The variant's value is the number of digits after the decimal point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unit {
     Millis = 3,
@@ -45,7 +45,8 @@ impl Time {
         Some(&buffer[start..=end])
     }
 
-    /// Returns `None` for text of another form, and for a time that is too exact or too distant for the unit.
+    /// Parses an RFC 3339 text into Avro's number. Returns `None` for another form, and for a time that is too exact or
+    /// too distant for the unit.
     pub(super) fn parse(self, text: &str) -> Option<i64> {
         let (duration, unit) = match self {
             Time::Date => {
@@ -102,7 +103,7 @@ impl Unit {
     }
 }
 
-/// Returns where the date ends.
+/// Prints a date into `buffer`, and returns where it ends.
 fn print_date(days: i64, buffer: &mut [u8; 32]) -> Option<usize> {
     if !DAYS.contains(&days) {
         return None;
@@ -114,7 +115,7 @@ fn print_date(days: i64, buffer: &mut [u8; 32]) -> Option<usize> {
     Some(11)
 }
 
-/// Returns where the time ends.
+/// Prints a time of day into `buffer`, and returns where it ends.
 fn print_time(since_midnight: i64, unit: Unit, buffer: &mut [u8; 32]) -> usize {
     let seconds = since_midnight / unit.per_second();
     let end = 21 + unit as usize;

@@ -16,12 +16,12 @@ pub(super) type Attributes = Vec<(String, Json)>;
 #[derive(Debug, PartialEq)]
 pub(super) struct Type {
     pub kind: Kind,
-    /// Only a record, an enum and a fixed have it.
+    /// The name and related attributes, which only a record, an enum and a fixed have.
     pub named: Option<Box<Named>>,
     pub logical: Option<Logical>,
     pub attributes: Attributes,
-    /// Whether it is a union of several records or maps. JSON cannot tell those apart, so each stands in a wrapper that
-    /// names it: `{"shop.Order": {…}}`.
+    /// Whether the type is a union of several records or maps. JSON cannot tell those apart, so each stands in a
+    /// wrapper that names it: `{"shop.Order": {…}}`.
     pub has_wrappers: bool,
 }
 
@@ -38,7 +38,7 @@ pub(super) enum Kind {
     Fixed(usize),
     Array(TypeId),
     Map(TypeId),
-    /// No branch is a union.
+    /// A union of these branches, none of which is a union itself.
     Union(Vec<TypeId>),
     Enum(Box<Enum>),
     Record(Box<Record>),
@@ -62,19 +62,19 @@ pub(super) struct Enum {
 pub(super) struct Record {
     pub fields: Vec<Field>,
     pub indexes: HashMap<String, usize>,
-    /// Whether its `type` is `error`, which is a record in all else.
+    /// Whether the record was declared with the type `error`, which is a record in all else.
     pub is_error: bool,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Field {
     pub name: String,
-    /// What stands before its value in JSON: `"name":`, with a comma unless it is the first field.
+    /// The text before the field's value in JSON: `"name":`, with a comma unless it is the first field.
     pub json_key: String,
     pub type_id: TypeId,
     pub default: Option<Json>,
     pub doc: Option<String>,
-    /// `None` for `ascending`.
+    /// The field's sort order; `None` for `ascending`.
     pub order: Option<&'static str>,
     pub aliases: Vec<String>,
     pub attributes: Attributes,
@@ -120,12 +120,12 @@ impl Type {
         Type { kind, named: None, logical: None, attributes: Vec::new(), has_wrappers: false }
     }
 
-    /// Returns its full name, or else its keyword. No two branches of a union have the same.
+    /// Returns the type's full name, or else its keyword. No two branches of a union have the same.
     pub(super) fn label(&self) -> String {
         self.named.as_ref().map_or_else(|| self.kind.keyword().to_owned(), |named| named.name.to_string())
     }
 
-    /// Returns its name without the namespace, or else its keyword.
+    /// Returns the type's name without the namespace, or else its keyword.
     pub(super) fn simple_name(&self) -> &str {
         self.named.as_ref().map_or(self.kind.keyword(), |named| &named.name.simple)
     }

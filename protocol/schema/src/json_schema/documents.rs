@@ -33,7 +33,7 @@ const WITH_NAMED_SCHEMAS: [&str; 6] =
     ["$defs", "definitions", "dependencies", "dependentSchemas", "patternProperties", "properties"];
 
 pub(super) struct Document<'a> {
-    /// `None` for the schema itself.
+    /// The name of the referenced document; `None` for the schema itself.
     name: Option<&'a str>,
     pub text: &'a str,
     /// An id that documents with identical text share.
@@ -66,36 +66,36 @@ pub(super) struct Place<'a> {
 pub(super) enum Unresolved<'a> {
     Document(&'a str),
     Fragment,
-    /// It could mean a schema in either of these documents, and the two differ.
+    /// The `$ref` could mean a schema in either of these documents, and the two differ.
     Ambiguous([&'a Document<'a>; 2]),
 }
 
 #[derive(Default)]
 pub(super) struct Index<'a> {
-    /// All that stands where a schema belongs, starting with the schema itself.
+    /// All subschemas of the documents, starting with the schema itself.
     pub places: Vec<Place<'a>>,
     by_address: HashMap<*const Json, Place<'a>>,
-    /// Each with its URI.
+    /// The schema resources (documents and subschemas with an `$id`), each with its URI.
     resources: Vec<(String, Place<'a>)>,
     /// The references, by their names as they are written.
     by_name: HashMap<&'a str, usize>,
-    /// The `$id`s of each document.
+    /// The resources, by their document and their `$id`.
     by_own_id: HashMap<(*const Json, String), usize>,
-    /// All `$id`s, and the names of references without `./` and the like.
+    /// The resources by URI: all `$id`s, and the names of references without `./` and the like.
     by_uri: Candidates,
-    /// The names of references, resolved against the `$id` of the schema itself.
+    /// The resources by the names of references, resolved against the `$id` of the schema itself.
     beside_the_schema: Candidates,
     anchors: HashMap<(usize, &'a str), Place<'a>>,
-    /// The schemas of each name. `$recursiveAnchor` has the empty name.
+    /// The schemas with each `$dynamicAnchor`. `$recursiveAnchor` has the empty name.
     dynamic_anchors: HashMap<&'a str, HashSet<*const Json>>,
-    /// The objects that pointers have passed through, since `$defs` may be long.
+    /// An index of the members of objects that JSON pointers have passed through, since `$defs` may be long.
     members: HashMap<*const Json, HashMap<&'a str, &'a Json>>,
 }
 
 /// The first resource of each URI, and the first that differs from it.
 type Candidates = HashMap<String, Vec<usize>>;
 
-/// The schema itself comes first.
+/// Parses a schema and its references as JSON. The schema itself comes first in the result.
 pub(super) fn parse<'a>(text: &'a str, references: &[Source<'a>]) -> Result<Vec<Document<'a>>, SchemaError> {
     let mut documents = vec![Document { name: None, text, text_id: 0, json: Json::parse(text)? }];
     let mut text_ids = HashMap::from([(text, 0)]);
@@ -164,7 +164,8 @@ impl<'a> Index<'a> {
         Ok(index)
     }
 
-    /// The place of `json`, which is within `outer`. A pointer may lead to a schema under an unknown keyword.
+    /// Returns the location of `json`, which is within `outer`. A pointer may lead to a schema under an unknown
+    /// keyword.
     pub(super) fn place(&self, json: &'a Json, outer: Place<'a>) -> Place<'a> {
         self.by_address.get(&ptr::from_ref(json)).copied().unwrap_or(Place { json, ..outer })
     }
@@ -187,7 +188,8 @@ impl<'a> Index<'a> {
         Ok(place)
     }
 
-    /// Where a dynamic reference leads that resolves to `target`. `None` if that depends on the way to the reference.
+    /// Returns where a dynamic reference leads that statically resolves to `target`. `None` if that depends on the
+    /// dynamic scope.
     pub(super) fn dynamic_target(&self, target: Place<'a>, reference: &str) -> Option<Place<'a>> {
         let name = reference.split_once('#').map_or("", |(_, fragment)| fragment);
         let Some(anchored) = self.dynamic_anchors.get(name) else { return Some(target) };
@@ -214,8 +216,9 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// The references of all levels are in one list, and each name is relative to the document that chose it. So a name as it
-    /// is written says more than a path that is computed from another name. Only an absolute URI says as much.
+    /// Returns the resources that `uri` may mean. The references of all levels are in one list, and each name is
+    /// relative to the document that chose it. So a name as it is written says more than a path that is computed from
+    /// another name. Only an absolute URI says as much.
     fn candidates(&self, from: Place<'a>, uri: &str) -> Vec<usize> {
         let resolved = join(&self.resources[from.resource].0, uri);
         let all = |candidates: &Candidates, uri: &str| candidates.get(uri).cloned().unwrap_or_default();

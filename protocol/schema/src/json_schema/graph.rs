@@ -14,12 +14,14 @@ use crate::shared::{SharedTypes, part_of};
 /// The index of a node in its graph.
 pub(super) type Id = usize;
 
-/// Stands for a keyword that is left out. It accepts all as `true` does, but leaves a property or item unevaluated.
+/// The node id for a keyword that is omitted. It accepts everything, as `true` does, but leaves a property or item
+/// unevaluated.
 pub(super) const ABSENT: Id = 0;
 
 static NODES: SharedTypes<Node> = SharedTypes::new();
 
-/// No node reaches itself without entering a property or an item.
+/// A JSON Schema as a graph of nodes, with all references resolved. No node reaches itself without entering a property
+/// or an item.
 #[derive(Debug)]
 pub(super) struct Graph {
     pub nodes: Vec<Arc<Node>>,
@@ -31,7 +33,7 @@ pub(super) struct Graph {
 #[derive(Debug, PartialEq)]
 pub(super) struct Node {
     pub types: Types,
-    /// In a fixed order, with `unevaluatedProperties` and `unevaluatedItems` last.
+    /// The node's rules in a fixed order, with `unevaluatedProperties` and `unevaluatedItems` last.
     pub rules: Vec<Rule>,
     pub has_default: bool,
 }
@@ -39,7 +41,7 @@ pub(super) struct Node {
 #[derive(Debug, PartialEq)]
 pub(super) struct Rule {
     pub kind: Kind,
-    /// One for each subschema, unless the kind says otherwise.
+    /// The rule's subschemas. [`Kind`] says what each stands for.
     pub schemas: Vec<Id>,
     /// About the bytes of the names and values in `kind`.
     pub bytes: usize,
@@ -56,15 +58,17 @@ pub(super) enum Kind {
     Format(&'static str, String),
     UniqueItems,
     Required(BTreeSet<String>),
-    /// The schemas are those of the sorted names, those of the patterns, and `additionalProperties`.
+    /// The keywords `properties`, `patternProperties` and `additionalProperties`. The rule's schemas are those of the
+    /// sorted names, then of the patterns, then of all other properties.
     Properties {
         names: Vec<String>,
         patterns: Vec<Arc<Pattern>>,
     },
     PropertyNames,
-    /// The schema holds for an object that has this property.
+    /// A dependent schema, which applies to an object that has this property.
     Dependency(String),
-    /// The schemas are those of a tuple, if it is one, and that of all other items.
+    /// The keywords for array items. The rule's schemas are those of a tuple, if it is one, and then that of all other
+    /// items.
     Items,
     Contains {
         min: u64,
@@ -75,7 +79,7 @@ pub(super) enum Kind {
     AnyOf,
     OneOf,
     Not,
-    /// The schemas are `if`, `then` and `else`.
+    /// A conditional. The rule's schemas are `if`, `then` and `else`.
     If,
     UnevaluatedProperties,
     UnevaluatedItems,
@@ -103,7 +107,8 @@ impl Graph {
         Subschema { nodes: &self.nodes, node: &self.nodes[ABSENT] }.at(self.root)
     }
 
-    /// The id is part of the key, so that two nodes of one graph never become the same.
+    /// Replaces nodes by equal ones that other parsed schemas have, to save memory. The id is part of the key, so that
+    /// two nodes of one graph never become the same.
     pub(super) fn share_nodes(&mut self, first_reference: &str) {
         for (id, node) in self.nodes.iter_mut().enumerate() {
             NODES.share((first_reference, id), node);
@@ -152,7 +157,7 @@ impl Rule {
         Rule { kind, schemas, bytes }
     }
 
-    /// The steps that it takes to read the whole rule.
+    /// The steps charged for reading the whole rule.
     pub(super) fn steps(&self) -> usize {
         1 + self.schemas.len() + self.bytes / 16
     }
@@ -196,7 +201,7 @@ impl Kind {
         }
     }
 
-    /// Whether its schemas are for the value itself, and not for its parts.
+    /// Whether the rule's schemas apply to the value itself, and not to its properties or items.
     pub(super) fn is_in_place(&self) -> bool {
         matches!(self, Kind::AllOf | Kind::AnyOf | Kind::OneOf | Kind::Not | Kind::If | Kind::Dependency(_))
     }

@@ -126,14 +126,14 @@ struct Builder<'a> {
     /// The schemas that have an id. They are read in this order, so a chain of references takes no stack.
     places: Vec<(Id, Place<'a>)>,
     patterns: Patterns,
-    /// For the names and values of rules. Only pointers into values within values can use it up.
+    /// The remaining byte budget for the names and values of rules. Only pointers into nested values can use it up.
     bytes_left: usize,
     /// Each `$ref` to a document that is not there, with the document's name.
     missing: Vec<(Place<'a>, &'a Json, &'a str)>,
 }
 
 enum KeywordError<'a> {
-    /// A value, and what it must be.
+    /// A keyword has an invalid value. The text says what it must be.
     Value(&'a Json, &'static str),
     /// A `$ref` whose fragment points to nothing.
     Fragment(&'a Json),
@@ -425,7 +425,7 @@ fn contains_limit<'a>(place: Place<'a>, keyword: &str) -> Read<'a, Option<u64>> 
     place.json.get(keyword).map(count).transpose()
 }
 
-/// Sorted by name.
+/// Returns an object's members, sorted by name.
 fn members(json: &Json) -> Read<'_, Vec<&(String, Json)>> {
     let mut members = Vec::from_iter(json.as_object().ok_or(KeywordError::Value(json, "an object"))?);
     members.sort_by_key(|(name, _)| name);

@@ -102,7 +102,7 @@ fn printed(json: &Json) -> String {
     text
 }
 
-/// Sorts as Java does, by UTF-16 units.
+/// Sorts the keys of objects as Java does, by UTF-16 units.
 fn sort_keys(json: &mut Json) {
     match &mut json.value {
         Value::Array(items) => items.iter_mut().for_each(sort_keys),

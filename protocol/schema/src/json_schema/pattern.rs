@@ -11,7 +11,8 @@ use regex_syntax::hir::{Class, Hir, HirKind, Look, Repetition};
 
 use crate::limits;
 
-/// The parser knows no look-around, so it gets groups whose names start like this.
+/// The look-around openers of a pattern, each with the group name that replaces it, because the regex parser knows no
+/// look-around.
 const LOOK_AROUND: [(&str, &str); 4] =
     [("(?=", "__ahead"), ("(?!", "__not_ahead"), ("(?<=", "__behind"), ("(?<!", "__not_behind")];
 
@@ -26,7 +27,7 @@ pub(super) struct Pattern {
 #[derive(Default)]
 pub(super) struct Patterns {
     known: HashMap<String, Arc<Pattern>>,
-    /// The memory, and a charge for the time of parsing.
+    /// The bytes charged so far for parsed patterns: their memory, and a surcharge for the time of parsing.
     spent_bytes: usize,
     pub memory_bytes: usize,
 }
@@ -38,7 +39,7 @@ pub(super) fn matches(tree: &Hir, text: &str, steps_left: &mut usize) -> Option<
 }
 
 impl Pattern {
-    /// Whether their first letters show that no text matches both, as with `^a_` and `^b_`.
+    /// Whether the literal prefixes of two patterns show that no text matches both, as with `^a_` and `^b_`.
     pub(super) fn excludes(&self, other: &Pattern) -> bool {
         self.prefix().bytes().zip(other.prefix().bytes()).any(|(own, other)| own != other)
     }
@@ -64,7 +65,7 @@ impl PartialEq for Pattern {
 }
 
 impl Patterns {
-    /// `None` if the brackets of `text` do not pair up.
+    /// Parses a pattern, or returns the cached one. `None` if the brackets of `text` do not pair up.
     pub(super) fn parse(&mut self, text: &str) -> Option<Arc<Pattern>> {
         if !self.known.contains_key(text) {
             let tree = self.tree(text, &name_look_around(text)?);
@@ -225,7 +226,7 @@ fn contains(class: &Class, character: char) -> bool {
     }
 }
 
-/// `None` for an assertion that JavaScript does not have.
+/// Whether an assertion such as `^` or `\b` holds at a position. `None` for one that JavaScript does not have.
 fn holds(look: Look, text: &[u8], position: usize) -> Option<bool> {
     let before = text[..position].last();
     let after = text.get(position);

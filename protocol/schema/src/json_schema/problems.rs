@@ -26,7 +26,7 @@ impl Words {
         self.problem(what, format!("allow {value}"), format!("do not allow {value}"))
     }
 
-    /// The reader's rule does not follow from the writer's rules, of which `similar` comes closest.
+    /// Describes a rule of the reader that does not follow from the writer's rules, of which `similar` comes closest.
     pub(super) fn rule(self, kind: &Kind, similar: Option<&Kind>) -> Problem {
         let reader = self.reader();
         let writer = self.writer();
@@ -56,7 +56,7 @@ impl Words {
         Problem { path: path(Part::Property(name)), ..problem }
     }
 
-    /// Only the reader names a property, and the writer allows any value there.
+    /// Describes a property that only the reader names, while the writer allows any value there.
     pub(super) fn property_of_open_object(self) -> Problem {
         let (what, advice) = match self.0 {
             Role::Reader => (
@@ -73,7 +73,7 @@ impl Words {
         Problem { path: String::new(), what: what.to_owned(), advice }
     }
 
-    /// The reader allows no such part.
+    /// Describes a property or item that the writer may write, and the reader forbids.
     pub(super) fn closed(self, part: Part<'_>) -> Problem {
         let (noun, for_reader, for_writer) = match part {
             Part::Property(_) => ("the property", "keep the property", "leave the property out"),
@@ -105,7 +105,7 @@ impl Words {
         )
     }
 
-    /// Branches count from 0.
+    /// Describes a value that may fit two branches of the reader's `oneOf`. The branches count from 0.
     pub(super) fn overlap(self, branch: usize, other: usize) -> Problem {
         let reader = self.reader();
         let writer = self.writer();

@@ -21,7 +21,7 @@ pub(super) enum Stop<'a> {
 pub(super) struct Validator<'a> {
     pub steps_left: usize,
     depth_left: usize,
-    /// The latest. It is put into words only if it decides, since branches fail all the time.
+    /// The latest failure. It is formatted only if it decides the result, since branches of unions fail all the time.
     failure: Option<Failure<'a>>,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct Validator<'a> {
 struct Failure<'a> {
     value: *const Value,
     schema: Subschema<'a>,
-    /// `None` if the type is wrong.
+    /// The rule that failed; `None` if the value's type is wrong.
     rule: Option<&'a Rule>,
 }
 
@@ -74,7 +74,7 @@ impl<'a> Validator<'a> {
         Ok(())
     }
 
-    /// Adds to `evaluated` only if the schema accepts the value.
+    /// Validates a value against a schema. Adds to `evaluated` only if the schema accepts it.
     fn node(&mut self, schema: Subschema<'a>, value: &Value, evaluated: &mut Evaluated) -> Verdict<'a> {
         let types = Types::of(value);
         let rules = &schema.node.rules;
@@ -105,7 +105,8 @@ impl<'a> Validator<'a> {
         Ok(true)
     }
 
-    /// If it fails, `self.failure` is the reason within a subschema, or `None` if the rule itself is the reason.
+    /// Validates a value against one rule. On failure, `self.failure` is the reason within a subschema, or `None` if
+    /// the rule itself is the reason.
     fn rule(&mut self, schema: Subschema<'a>, rule: &'a Rule, value: &Value, evaluated: &mut Evaluated) -> Verdict<'a> {
         let child = |index: usize| schema.at(rule.schemas[index]);
         match (&rule.kind, value) {
@@ -293,7 +294,7 @@ impl<'a> Validator<'a> {
 }
 
 impl Failure<'_> {
-    /// Leaves the value out, since the text may reach a log.
+    /// Describes the failure without quoting the value, since the text may reach a log.
     fn describe(&self, record: &Value) -> String {
         let (path, value) = find(record, self.value).expect("the value is in the record");
         let what = match (self.rule.map(|rule| &rule.kind), self.schema.node.types) {
@@ -336,7 +337,7 @@ fn parts(value: &Value) -> Box<dyn ExactSizeIterator<Item = &Value> + '_> {
     }
 }
 
-/// What a [`Limit`] limits.
+/// Returns what a [`Limit`] is compared with: the number itself, or the length of a string, array or object.
 fn measure(value: &Value) -> Number {
     match value {
         Value::Number(number) => number.clone(),

@@ -1,4 +1,4 @@
-//! What a comparison knows about the values that a writer may write in one place.
+//! What a comparison knows about the values that a writer may write at one path.
 
 use std::collections::HashSet;
 
@@ -10,11 +10,12 @@ use super::validate::{Stop, Validator};
 use super::values::{Types, order};
 use crate::{SchemaError, Steps, limits};
 
-/// The values of these types that all these schemas accept. Knowing less is safe: it only adds values.
+/// The values that a writer may write at one path: those of these types that all these schemas accept. Knowing less is
+/// safe, because it only adds values.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Writer<'a> {
     pub types: Types,
-    /// With all that they include by `allOf` and `$ref`.
+    /// The schemas that the values satisfy, with all that those include by `allOf` and `$ref`.
     pub schemas: Vec<Subschema<'a>>,
     pub choices: Vec<Choice<'a>>,
 }
@@ -45,7 +46,7 @@ impl<'a> Writer<'a> {
         Writer { types: self.types & types, ..self.clone() }
     }
 
-    /// The values that `schemas` accept too.
+    /// Narrows the writer's values to those that `schemas` accept too.
     pub(super) fn and(&self, schemas: &[Subschema<'a>], steps: &mut Steps) -> Result<Writer<'a>, SchemaError> {
         let mut writer = self.clone();
         let starts = [&self.schemas, schemas].concat();
@@ -59,7 +60,7 @@ impl<'a> Writer<'a> {
         self.schemas.iter().flat_map(|schema| schema.node.rules.iter().map(|rule| (*schema, rule)))
     }
 
-    /// The steps that it takes to look at each rule.
+    /// The steps charged for examining all of the writer's rules.
     pub(super) fn steps(&self) -> usize {
         1 + self.choices.len() + self.schemas.iter().map(|schema| 1 + schema.node.rules.len()).sum::<usize>()
     }
@@ -240,7 +241,7 @@ fn is_always_applied<'a>(inner: Subschema<'a>, schema: Subschema<'a>, steps: &mu
     Ok(reach(vec![schema], |kind| *kind == Kind::AllOf, steps)?.contains(&inner))
 }
 
-/// `None` if a keyword cannot be checked.
+/// Whether a schema accepts a value. `None` if a keyword cannot be checked.
 pub(super) fn accepts(schema: Subschema<'_>, value: &Value, steps: &mut Steps) -> Result<Option<bool>, SchemaError> {
     with_validator(steps, |validator| validator.accepts(schema, value))
 }

@@ -9,7 +9,7 @@ use prost_reflect::DescriptorPool;
 use super::descriptor::{self, File};
 use super::source;
 
-/// By path.
+/// The built-in `.proto` files, by import path.
 pub(super) static FILES: LazyLock<BTreeMap<String, File>> = LazyLock::new(|| {
     let mut files = BTreeMap::new();
     for file in DescriptorPool::global().files().filter(|file| is_well_known(file.name())) {

@@ -16,7 +16,8 @@ pub(super) struct Totals {
     name_bytes: usize,
 }
 
-/// Checks an element before the library sees it. That keeps each full name, and searches some lists once for each of their uses.
+/// Checks the limits of an element before `prost-reflect` sees it. That library keeps each full name, and searches some
+/// lists once for each of their uses.
 pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Totals) -> Result<(), String> {
     totals.name_bytes += name.len();
     if matches!(element, Element::Field(field) if !field.extendee.is_empty()) {
@@ -85,7 +86,7 @@ pub(super) fn entry_name(field: &str) -> String {
     camel_case(&format!("_{field}")) + "Entry"
 }
 
-/// Rejects a text that is of no use, which is what remains of one that has lost its line breaks.
+/// Rejects a file that defines and imports nothing, which is what remains of one that has lost its line breaks.
 pub(super) fn has_content(file: &File, text: &str) -> Result<(), String> {
     let File { imports, messages, enums, services, extensions, .. } = file;
     if imports.len() + messages.len() + enums.len() + services.len() + extensions.len() > 0 {
@@ -188,7 +189,8 @@ fn check_count(name: &str, count: usize, what: &str, limit: usize) -> Result<(),
     Ok(())
 }
 
-/// A schema may be a copy of `descriptor.proto`. The library then takes the options from it, and panics if they have other types.
+/// Checks that a copy of `descriptor.proto` keeps the types of the standard options. `prost-reflect` takes the options
+/// from such a copy, and panics if they have other types.
 fn standard_options(name: &str, message: &Message) -> Result<(), String> {
     if !name.starts_with("google.protobuf.") || !name.ends_with("Options") {
         return Ok(());

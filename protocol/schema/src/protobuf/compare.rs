@@ -50,7 +50,7 @@ impl ProtobufComparison<'_> {
         }
     }
 
-    /// Any message of the writer's file can be a record, so the reader's file needs it too.
+    /// Checks that the reader's file has every message of the writer's file, because any of them can be a record.
     fn own_messages(&mut self) {
         let (reader, writer) = self.by_role(self.new, self.old);
         let readable: HashMap<&str, usize> = own_messages(reader).collect();
@@ -90,7 +90,7 @@ impl ProtobufComparison<'_> {
         }
     }
 
-    /// Returns what differs, and the advice.
+    /// Compares the new and the old version of a field. Returns what differs, and the advice.
     fn changed_field(&mut self, new: &FieldType, old: &FieldType) -> Option<(String, String)> {
         let (reader, writer) = self.by_role(new, old);
         let is_number = !matches!(new.kind, Type::String | Type::Bytes | Type::Message | Type::Group);
@@ -171,7 +171,7 @@ impl ProtobufComparison<'_> {
         }
     }
 
-    /// Turns the new and the old into the reader's and the writer's, or back.
+    /// Reorders a (new, old) pair into (reader, writer), or back.
     fn by_role<T>(&self, first: T, second: T) -> (T, T) {
         match self.role {
             Role::Reader => (first, second),
@@ -237,7 +237,7 @@ fn label(field: &FieldType) -> &'static str {
     }
 }
 
-/// One type for all that read each other's bytes.
+/// Maps scalar types that are compatible on the wire to one representative.
 fn class(kind: Type) -> Type {
     match kind {
         Type::Int32 | Type::Uint32 | Type::Uint64 | Type::Bool | Type::Enum => Type::Int64,

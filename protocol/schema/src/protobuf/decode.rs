@@ -23,13 +23,13 @@ use crate::{RecordError, limits};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Reading,
-    /// A record that lacks a required field is rejected.
+    /// Validation, which also rejects a record that lacks a required field.
     Validation,
-    /// A timestamp that is out of range becomes a text that says so, and costs a table only that field.
+    /// A table's row. A timestamp that is out of range becomes a text that says so, and only that field is lost.
     Table,
 }
 
-/// Returns whether the schema knows all its fields.
+/// Appends a Protobuf record as JSON. Returns whether the schema knows all its fields.
 pub(super) fn decode(types: &Types, payload: &[u8], purpose: Purpose, out: &mut Vec<u8>) -> Result<bool, RecordError> {
     let (message, bytes) = record::read_position(types, payload)?;
     let end = out.len() + limits::JSON_BYTES;
@@ -50,7 +50,7 @@ struct Entry<'a> {
 struct ProtobufDecoder<'a> {
     types: &'a Types,
     out: &'a mut Vec<u8>,
-    /// The length that `out` may reach.
+    /// The maximum length of `out`.
     end: usize,
     depth: usize,
     purpose: Purpose,
@@ -58,7 +58,7 @@ struct ProtobufDecoder<'a> {
 }
 
 impl ProtobufDecoder<'_> {
-    /// A message that occurs several times is the merger of these `parts`.
+    /// Writes a message as JSON. One that occurs several times in the record is the merger of these `parts`.
     fn message(&mut self, message: &MessageType, parts: &[Entry<'_>]) -> Result<(), Fault> {
         // In JSON, a `Value` is no level of its own.
         let levels = usize::from(message.shape != Shape::Value);
@@ -92,7 +92,7 @@ impl ProtobufDecoder<'_> {
         Ok(())
     }
 
-    /// Appends a comma after each.
+    /// Writes the fields of a message, each followed by a comma.
     fn fields(&mut self, message: &MessageType, entries: &[Entry<'_>]) -> Result<(), Fault> {
         if self.purpose == Purpose::Validation {
             record::check_required(message, |index| entries.binary_search_by_key(&index, |entry| entry.field).is_ok())?;
@@ -147,7 +147,7 @@ impl ProtobufDecoder<'_> {
         Ok(())
     }
 
-    /// A key that occurs twice has its first place and its last value.
+    /// Writes a map. A duplicate key keeps its first position and its last value.
     fn map(&mut self, entry_type: &MessageType, entries: &[Entry<'_>]) -> Result<(), Fault> {
         let mut places = HashMap::new();
         let mut pairs = Vec::new();
@@ -175,7 +175,7 @@ impl ProtobufDecoder<'_> {
         Ok(())
     }
 
-    /// Empty bytes stand for the default of any type.
+    /// Writes one value of a field. Empty bytes stand for the default of any type.
     fn value(&mut self, field: &FieldType, value: Wire<'_>) -> Result<(), Fault> {
         let bits = bits(value);
         match field.kind {
@@ -252,7 +252,7 @@ impl ProtobufDecoder<'_> {
         serde_json::to_writer(&mut *self.out, value).expect("a number or a string can be written to memory");
     }
 
-    /// Ends an object or an array, in the place of its last comma.
+    /// Ends an object or an array, replacing its trailing comma.
     fn close(&mut self, bracket: u8) {
         self.out.pop_if(|last| *last == b',');
         self.out.push(bracket);

@@ -41,7 +41,7 @@ pub(super) struct Message {
     pub name: String,
     #[prost(message, repeated, tag = "2")]
     pub fields: Vec<Field>,
-    /// With map entries and groups.
+    /// The nested messages, including map entries and groups.
     #[prost(message, repeated, tag = "3")]
     pub messages: Vec<Message>,
     #[prost(message, repeated, tag = "4")]
@@ -86,7 +86,7 @@ pub(super) struct Field {
     pub proto3_optional: bool,
 }
 
-/// In a message, `end` is the first number after the range. In an enum, it is the last one in it.
+/// A range of field or enum numbers. In a message, `end` is exclusive. In an enum, it is inclusive.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Range {
     #[prost(int32, required, tag = "1")]
@@ -217,7 +217,7 @@ impl Field {
         self.oneof_index.map(|index| index as usize)
     }
 
-    /// The full name of its message or enum, once it is resolved.
+    /// The full name of the field's message or enum type, once it is resolved.
     pub(super) fn full_type_name(&self) -> &str {
         self.type_name.trim_start_matches('.')
     }
@@ -294,7 +294,7 @@ pub(super) fn check_name(name: &str) -> Result<(), String> {
 
 struct ElementWalk<'a> {
     visit: &'a mut dyn FnMut(&str, Element<'_>) -> Result<(), String>,
-    /// Stays as it is after an error.
+    /// The `SourceCodeInfo` path of the current element. After an error, it points to the faulty one.
     path: Vec<i32>,
 }
 
@@ -322,7 +322,7 @@ impl ElementWalk<'_> {
         self.element(scope, &field.name.clone(), Element::Field(field))
     }
 
-    /// The values of an enum are its siblings.
+    /// Visits an enum and its values, which are in the same scope as the enum.
     fn enumeration(&mut self, scope: &str, enumeration: &mut Enum) -> Result<(), String> {
         self.element(scope, &enumeration.name.clone(), Element::Enum(enumeration))?;
         self.each(2, &mut enumeration.values, |walk, value| {
@@ -337,7 +337,7 @@ impl ElementWalk<'_> {
         })
     }
 
-    /// Returns the full name.
+    /// Checks an element's name, visits it, and returns its full name.
     fn element(&mut self, scope: &str, name: &str, element: Element<'_>) -> Result<String, String> {
         let full_name = join(scope, name);
         check_name(&full_name)?;

@@ -21,7 +21,7 @@ pub(super) fn encode(types: &Types, json: &str, message: Option<&str>, out: &mut
     ProtobufEncoder { types, out, depth: 0, is_typed: false }.record(message, &json)
 }
 
-/// Like [`encode`], for the tree of a Rust value.
+/// Encodes the JSON tree of a Rust value as a Protobuf record.
 pub(super) fn encode_typed(
     types: &Types,
     json: &Json,
@@ -130,7 +130,8 @@ impl ProtobufEncoder<'_> {
         Ok(())
     }
 
-    /// For other fields, null means that they are not set.
+    /// Whether JSON's null is a value of this field, as for `google.protobuf.Value`. For other fields, it means that
+    /// they are not set.
     fn takes_null(&self, field: &FieldType) -> bool {
         match field.kind {
             _ if field.is_list() => false,
@@ -186,7 +187,7 @@ impl ProtobufEncoder<'_> {
         })
     }
 
-    /// Returns where the value starts.
+    /// Writes a field's tag and value. Returns where the value starts.
     fn tagged(&mut self, field: &FieldType, json: &Value) -> Result<usize, Fault> {
         wire::put_tag(self.out, field.number, field.wire_type());
         let start = self.out.len();
@@ -292,7 +293,7 @@ fn decimal(json: &Value) -> Option<DecimalMessage> {
     Some(DecimalMessage { value: decimal.to_bytes(0), precision: decimal.precision() as u32, scale: decimal.scale })
 }
 
-/// `given` is sorted by the index of the field.
+/// Rejects a field that is given twice, and two fields of one oneof. `given` is sorted by the index of the field.
 fn check_fields(message: &MessageType, given: &[(usize, &Value)]) -> Result<(), Fault> {
     if let Some(pair) = given.windows(2).find(|pair| pair[0].0 == pair[1].0) {
         return Err(format!(
@@ -316,7 +317,7 @@ fn check_fields(message: &MessageType, given: &[(usize, &Value)]) -> Result<(), 
     record::check_required(message, |index| given.binary_search_by_key(&index, |&(index, _)| index).is_ok())
 }
 
-/// The index of the field of `google.protobuf.Value` that holds this.
+/// Returns the index of the field of `google.protobuf.Value` that holds this JSON value.
 fn kind_of_value(json: &Value) -> usize {
     match json {
         Value::Null => 0,
@@ -376,7 +377,7 @@ fn enum_number(enumeration: &EnumType, json: &Value) -> Result<i32, Fault> {
     })
 }
 
-/// In either alphabet of base64.
+/// Decodes bytes from either alphabet of base64.
 fn bytes(json: &Value) -> Result<Vec<u8>, Fault> {
     BASE64.decode(string(json)?.replace('-', "+").replace('_', "/")).map_err(|_| expected("base64", json))
 }

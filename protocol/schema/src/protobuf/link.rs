@@ -1,7 +1,7 @@
 //! Loads the imports of a file, and has `prost-reflect` resolve its names and compile its options.
 //!
-//! The library gets a copy without the things on which it is slow or wrong: places in the text, defaults, reserved numbers,
-//! public imports, names in JSON, and the mark of map entries, whose order it would lose.
+//! The library gets a copy without the things on which it is slow or wrong: source locations, defaults, reserved
+//! numbers, public imports, names in JSON, and the mark of map entries, whose order it would lose.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::mem::take;
@@ -24,7 +24,7 @@ pub(super) struct Linker<'a> {
     references: HashMap<&'a str, &'a str>,
     /// The index in `files` of each import. `None` while its own imports are loaded.
     indexes: HashMap<String, Option<usize>>,
-    /// Each after its imports.
+    /// The linked files, each after its imports.
     pub files: Vec<Linked>,
     pub pool: DescriptorPool,
     pub symbols: HashMap<String, Symbol>,
@@ -323,7 +323,7 @@ struct Resolved {
     names: (String, String),
 }
 
-/// Takes out what the library must not see.
+/// Removes from an element what `prost-reflect` would reject or handle wrongly.
 fn reduce(element: Element<'_>, proto3: bool) {
     match element {
         Element::Message(message) => {

@@ -4,7 +4,7 @@ use std::fmt::{Debug, Write};
 
 use super::descriptor::Type;
 
-/// In quotes. Only quotes, backslashes and control characters are escaped.
+/// Returns a string literal in quotes. Only quotes, backslashes and control characters are escaped.
 pub(super) fn string(text: &str) -> String {
     let mut literal = String::from('"');
     for character in text.chars() {
@@ -17,7 +17,7 @@ pub(super) fn string(text: &str) -> String {
     literal + "\""
 }
 
-/// As in C, without quotes around it.
+/// Escapes bytes as in C, without quotes around them.
 pub(super) fn escape(bytes: &[u8]) -> String {
     let mut text = String::new();
     for &byte in bytes {

@@ -44,7 +44,8 @@ const FILE_NAME: &str = "default";
 #[derive(Debug)]
 pub(crate) struct ProtobufSchema {
     types: Types,
-    /// An imported schema is kept as it came, so it is of use even if it cannot be printed.
+    /// The schema's stored form, or why it cannot be printed. An imported schema is kept as it came, so it is of use
+    /// even then.
     stored: Result<String, SchemaError>,
     with_entries: Result<String, SchemaError>,
     normalized: Result<String, SchemaError>,
@@ -123,7 +124,7 @@ impl ProtobufSchema {
         Walk::deepest(&|walk| outline::of_message(&self.types, message, walk))
     }
 
-    /// Returns whether the schema knows all fields of the record.
+    /// Appends a record as JSON. Returns whether the schema knows all its fields.
     pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<bool, RecordError> {
         decode::decode(&self.types, payload, Purpose::Reading, json)
     }

@@ -12,7 +12,7 @@ use crate::limits;
 
 /// One field of a message of options.
 pub(super) struct Setting<'a> {
-    /// The full name, if it is an extension.
+    /// The option's name, which is the full name for an extension.
     pub name: String,
     pub is_extension: bool,
     pub kind: Kind,
@@ -43,7 +43,7 @@ pub(super) fn decode(bytes: &[u8], message_name: &str, linker: &Linker<'_>) -> R
     DynamicMessage::decode(message.expect("descriptor.proto has it"), bytes).map_err(|error| error.to_string())
 }
 
-/// By number.
+/// Returns the options that are set in a message, ordered by field number.
 pub(super) fn settings(message: &DynamicMessage) -> Vec<Setting<'_>> {
     let fields = message.fields().map(|(field, value)| {
         let name = field.name().to_owned();

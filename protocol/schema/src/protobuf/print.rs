@@ -1,8 +1,8 @@
 //! Prints a resolved file as `.proto` text. The text decides the id of a schema, so it must never change.
 //!
-//! A record names its message by its index among those of its scope, where map entries and groups count too. So every message
-//! is printed at the place among the maps and groups that gives it its index again. Some clients count only `message` blocks,
-//! so an entry that stands before a nested message is printed as one.
+//! A record names its message by its index among those of its scope, where map entries and groups count too. So every
+//! message is printed at the position among the maps and groups that gives it its index again. Some clients count only
+//! `message` blocks, so an entry that stands before a nested message is printed as one.
 
 use std::collections::{HashMap, HashSet};
 
@@ -17,7 +17,7 @@ use crate::limits;
 
 const MESSAGE_SET_WIRE_FORMAT: u32 = 1;
 
-/// A type name that starts with one of these would be read as something else.
+/// Protobuf's keywords. A type name that starts with one of these would be misread.
 const KEYWORDS: &str = "bool bytes double enum export extend extensions fixed32 fixed64 float group int32 int64 local map \
     message oneof option optional repeated required reserved sfixed32 sfixed64 sint32 sint64 stream string uint32 uint64";
 
@@ -73,7 +73,7 @@ struct ProtobufPrinter<'a> {
     entries: Entries,
     out: String,
     depth: usize,
-    /// An empty line comes before the next one, unless that ends a block.
+    /// Whether to print an empty line before the next line, unless that ends a block.
     wants_gap: bool,
 }
 
@@ -381,7 +381,7 @@ impl ProtobufPrinter<'_> {
     }
 }
 
-/// Groups the fields of each oneof, at the place of its first one.
+/// Groups the fields of each oneof, at the position of its first one.
 fn statements(fields: &[Field]) -> Vec<Vec<&Field>> {
     let mut statements: Vec<Vec<&Field>> = Vec::new();
     let mut oneofs = HashMap::new();
@@ -399,7 +399,7 @@ fn statements(fields: &[Field]) -> Vec<Vec<&Field>> {
     statements
 }
 
-/// `a.b.c`, `a.b` and `a`.
+/// Returns a scope and the scopes around it: `a.b.c`, `a.b` and `a`.
 fn outwards(scope: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(scope), |scope| Some(scope.rsplit_once('.')?.0))
 }

@@ -108,7 +108,7 @@ pub(super) fn named<'a>(types: &'a Types, name: Option<&str>) -> Result<&'a Mess
     })
 }
 
-/// `is_set` takes the index of a field.
+/// Checks that all required fields are set. `is_set` takes the index of a field.
 pub(super) fn check_required(message: &MessageType, is_set: impl Fn(usize) -> bool) -> Result<(), Fault> {
     match message.required.iter().find(|&&index| !is_set(index)) {
         Some(&index) => {
@@ -118,18 +118,18 @@ pub(super) fn check_required(message: &MessageType, is_set: impl Fn(usize) -> bo
     }
 }
 
-/// Lists the first names.
+/// Lists the first 20 names for an error message.
 pub(super) fn some_of<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
     let first: Vec<&str> = names.by_ref().take(20).collect();
     first.join(", ") + if names.next().is_some() { ", …" } else { "" }
 }
 
-/// From the year 1 to 9999.
+/// Whether a timestamp is within the years 1 to 9999.
 pub(super) fn is_valid_timestamp(time: Timestamp) -> bool {
     (-62_135_596_800..=253_402_300_799).contains(&time.seconds) && (0..1_000_000_000).contains(&time.nanos)
 }
 
-/// Up to 10,000 years, with one sign.
+/// Whether a duration is at most 10,000 years, and its seconds and nanoseconds have the same sign.
 pub(super) fn is_valid_duration(time: Duration) -> bool {
     time.seconds.unsigned_abs() <= 315_576_000_000
         && time.nanos.unsigned_abs() < 1_000_000_000

@@ -8,17 +8,18 @@ use super::descriptor::{Field, Label, MAP_ENTRY, Message, Type, join};
 /// Where the entries of maps stand among the nested messages of a printed text.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Entries {
-    /// At the indexes that entries have in the descriptor. No record names an entry, so they take these in the order of their fields.
+    /// Map entries stay at their indexes in the descriptor. No record names an entry, so they take these in the order
+    /// of their fields.
     InPlace,
     /// Like `InPlace`, but entries are printed as `message` blocks if a nested message follows.
     AsBlocks,
-    /// Wherever their fields are.
+    /// Map entries are printed wherever their fields are.
     Anywhere,
 }
 
 pub(super) struct Scope<'a> {
     pub name: &'a str,
-    /// Those that have to be printed in this order.
+    /// The nested messages that have to be printed in this order.
     pub messages: Vec<&'a Message>,
     /// How many of `messages` are printed.
     pub printed: usize,

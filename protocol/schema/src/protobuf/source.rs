@@ -104,7 +104,7 @@ fn read_text(text: &str) -> Result<(File, Places<'_>), SchemaError> {
     Ok((file, places))
 }
 
-/// Does what the parser leaves undone.
+/// Completes an element after parsing, such as by undoing the changes that were made to the text for `protox`.
 fn finish(mut element: Element<'_>) -> Result<(), String> {
     let reserved_names = match &mut element {
         Element::Message(message) => {
@@ -136,7 +136,8 @@ fn finish(mut element: Element<'_>) -> Result<(), String> {
     Ok(())
 }
 
-/// Java's client may name the entry of the map `labels` `labelsEntry`, where `protoc` has `LabelsEntry`.
+/// Renames map entries as `protoc` does. Java's client may call the entry of the map `labels` `labelsEntry` instead of
+/// `LabelsEntry`.
 fn respell_entries(message: &mut Message) {
     let entries = message.messages.iter_mut().filter(|nested| nested.is_map_entry());
     let mut entries: HashMap<String, &mut Message> = entries.map(|entry| (entry.name.clone(), entry)).collect();

@@ -23,7 +23,7 @@ static ENUMS: SharedTypes<EnumType> = SharedTypes::new();
 
 #[derive(Debug, Default)]
 pub(super) struct Types {
-    /// Those of the schema itself come last, from `first_own` on.
+    /// All messages. Those of the schema itself come last, from `first_own` on.
     pub messages: Vec<Arc<MessageType>>,
     pub first_own: usize,
     /// The schema's messages that are not nested, in its order.
@@ -38,7 +38,7 @@ pub(super) struct Types {
 pub(super) struct MessageType {
     pub name: String,
     pub shape: Shape,
-    /// By number, with the extensions.
+    /// The message's fields and extensions, ordered by number.
     pub fields: Vec<FieldType>,
     /// The index of each field by its name and by its name in JSON.
     pub by_name: HashMap<String, usize>,
@@ -47,7 +47,7 @@ pub(super) struct MessageType {
     pub required: Vec<usize>,
     pub oneofs: Vec<String>,
     pub nested: Vec<usize>,
-    /// Its index in the file, and then in each message around it.
+    /// The message's index path: its index in the file, and then within each enclosing message.
     pub position: Vec<usize>,
 }
 
@@ -57,7 +57,7 @@ pub(super) enum Shape {
     #[default]
     Object,
     MapEntry,
-    /// Like its only field: the wrappers, `Struct` and `ListValue`.
+    /// The message looks like its only field, as the wrappers, `Struct` and `ListValue` do.
     Bare,
     Value,
     Any,
@@ -68,20 +68,20 @@ pub(super) enum Shape {
 
 #[derive(Debug, PartialEq)]
 pub(super) struct FieldType {
-    /// For an extension, its full name in brackets.
+    /// The field's name. For an extension, that is its full name in brackets.
     pub name: String,
-    /// Its name in JSON, if that is another.
+    /// The field's name in JSON, if that differs.
     pub json_name: Option<Box<str>>,
     pub number: u32,
     pub kind: Type,
-    /// The index of its message or enum.
+    /// The index of the field's message or enum type.
     pub target: usize,
-    /// As it is written.
+    /// The field's label as it is written: `optional`, `required` or `repeated`.
     pub label: Option<Label>,
     pub oneof: Option<usize>,
     pub is_map: bool,
     pub is_packed: bool,
-    /// A record tells whether it is set, even to the default.
+    /// Whether the field has explicit presence: a record tells whether it is set, even to the default.
     pub has_presence: bool,
     pub meaning: Option<Meaning>,
 }
@@ -92,12 +92,12 @@ pub(super) struct EnumType {
     /// The first name of each number.
     pub names: HashMap<i32, String>,
     pub numbers: HashMap<String, i32>,
-    /// In proto2, other numbers are not values of it.
+    /// Whether the enum is closed, as in proto2, so that other numbers are not values of it.
     pub is_closed: bool,
 }
 
 impl Types {
-    /// The last file is the schema.
+    /// Collects the types of linked files. The last file is the schema.
     pub(super) fn new(files: &[Linked]) -> Result<Types, String> {
         let mut types = Types::default();
         let mut fields = Vec::new();
@@ -135,7 +135,7 @@ impl Types {
         Some((types, &types.messages[types.message(name)?]))
     }
 
-    /// Without the schema's package.
+    /// Returns a name without the schema's package.
     pub(super) fn short_name<'a>(&self, name: &'a str) -> &'a str {
         name.strip_prefix(&self.package).and_then(|rest| rest.strip_prefix('.')).unwrap_or(name)
     }
@@ -173,7 +173,7 @@ impl Types {
         Arc::get_mut(&mut self.messages[index]).expect("types are shared only when they are complete")
     }
 
-    /// Returns their indexes.
+    /// Adds messages with their nested ones, and returns their indexes.
     fn add_messages<'a>(
         &mut self,
         file: &File,
@@ -315,7 +315,7 @@ impl EnumType {
 
 /// A field that waits until all types have their index.
 struct Declared<'a> {
-    /// `None` for an extension.
+    /// The index of the message that declares the field; `None` for an extension.
     owner: Option<usize>,
     name: String,
     field: &'a descriptor::Field,

@@ -23,7 +23,7 @@ pub(super) const HIGHEST_FIELD_NUMBER: i32 = (1 << 29) - 1;
 
 const TOO_SHORT: &str = "the bytes end in the middle of a value";
 
-/// The bytes that are left.
+/// Reads Protobuf's wire format from the remaining bytes.
 pub(super) struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {

@@ -33,7 +33,7 @@ pub(crate) enum Datum<'a> {
     TwoForms(Box<[Datum<'a>; 2]>),
     /// A value of a union that has several branches beside null.
     Branch {
-        /// The full name of its type.
+        /// The full name of the branch's type.
         label: String,
         /// Whether JSON names the branch.
         has_wrapper: bool,
@@ -44,9 +44,9 @@ pub(crate) enum Datum<'a> {
 /// A field of a record.
 pub(crate) struct Member<'a> {
     pub name: Cow<'a, str>,
-    /// Another name under which a struct may have it.
+    /// Another name under which a Rust struct may have this field.
     pub alias: Option<&'a str>,
-    /// Its oneof, which a struct may have as an enum.
+    /// The field's oneof, which a Rust struct may have as an enum.
     pub oneof: Option<&'a str>,
     pub value: Datum<'a>,
 }

@@ -318,8 +318,9 @@ fn visit_integer<'de, V: Visitor<'de>>(number: i128, visitor: V) -> Result<V::Va
     }
 }
 
-/// The types of `rust_decimal` and `bigdecimal` ask for no form, and would accept a double that has lost digits. Only
-/// their description tells them from `serde_json::Value`, which has to get a number.
+/// Whether a serde visitor is that of a decimal type. Those of `rust_decimal` and `bigdecimal` ask for no form, and
+/// would accept a double that has lost digits. Only their description tells them from `serde_json::Value`, which has to
+/// get a number.
 fn expects_decimal(visitor: &dyn Expected) -> bool {
     visitor.to_string().to_ascii_lowercase().contains("decimal")
 }

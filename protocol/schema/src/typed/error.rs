@@ -10,11 +10,11 @@ use crate::RecordError;
 /// A record that was not read into a type. The text names the field.
 #[derive(Debug)]
 pub struct ReadError {
-    /// Such as `.items.price`.
+    /// The path of the field within the record, such as `.items.price`.
     path: String,
     message: String,
     complaint: Complaint,
-    /// The innermost value decides it.
+    /// Whether the record or the type is at fault. The innermost failing value decides that.
     kind: Option<ReadErrorKind>,
 }
 
@@ -28,7 +28,7 @@ pub enum ReadErrorKind {
     Version,
 }
 
-/// What the type has said.
+/// The kind of error that the Rust type's `Deserialize` has reported.
 #[derive(Clone, Copy, Debug)]
 enum Complaint {
     WrongType,
@@ -42,7 +42,8 @@ impl ReadError {
         self.kind.unwrap_or(ReadErrorKind::Type)
     }
 
-    /// Says which value the type was reading. In doubt the type is at fault, because applications skip bad records.
+    /// Classifies the error by the value that the type was reading. In doubt the type is at fault, because applications
+    /// skip bad records.
     pub(super) fn at(self, datum: &Datum<'_>) -> Self {
         let kind = match (self.complaint, datum) {
             (_, Datum::Branch { value, .. }) => return self.at(value),

@@ -8,7 +8,8 @@ use serde::ser::{self, Serialize};
 use crate::json::{Json, Value};
 use crate::{RecordError, limits};
 
-/// These values have no position in a text. This one marks a variant, which would look like a string or a map.
+/// A special position that marks a value as an enum variant, which would otherwise look like a string or a map.
+/// Serialized values have no real position.
 const VARIANT: usize = usize::MAX;
 /// How the names begin under which `serde_json` passes raw JSON and exact numbers, as a struct with one string.
 const RAW_JSON: &str = "$serde_json::";
@@ -48,7 +49,7 @@ struct TreeSerializer {
 /// An array or an object that is being built.
 struct Parts<T> {
     serializer: TreeSerializer,
-    /// The variant whose content it is.
+    /// The enum variant whose content this is, if any.
     variant: Option<&'static str>,
     parts: Vec<T>,
 }

@@ -33,7 +33,8 @@ fn their_codec(codec: Compression) -> theirs::Compression {
     }
 }
 
-/// The other crate stores headers in a map with text keys, so it cannot represent repeated keys or other bytes.
+/// Converts a record for the other crate. That stores headers in a map with text keys, so it cannot represent repeated
+/// keys or other bytes.
 fn their_record(record: &Record) -> theirs::Record {
     theirs::Record {
         transactional: true,

@@ -18,14 +18,14 @@ use super::partition::{CopyFailure, LedPartition};
 /// A topic's name, and a partition.
 type Key = (Arc<str>, i32);
 
-/// What became of the requests for one answer.
+/// The outcome of appending one partition's part of a fetch response.
 struct Ended {
     key: Key,
     bytes: usize,
     outcome: Result<(), CopyFailure>,
 }
 
-/// The requests that are not committed yet.
+/// The appends of mirrored records that are not committed yet.
 #[derive(Default)]
 pub(super) struct Appends {
     pending: FuturesUnordered<BoxFuture<'static, Ended>>,
@@ -35,7 +35,7 @@ pub(super) struct Appends {
 }
 
 impl Appends {
-    /// Reserves disk for one answer within the limits of the topic's prefixes.
+    /// Reserves disk space for a partition's fetched records, within the limits of the topic's prefixes.
     pub(super) async fn reserve(
         &mut self,
         shell: &Shell,
@@ -59,7 +59,7 @@ impl Appends {
         }
     }
 
-    /// Submits the requests for one answer of `bytes` bytes. Waits only while the disk is behind, as a producer does.
+    /// Submits the appends for `bytes` of fetched records. Waits only for the disk's backpressure, as a producer does.
     pub(super) async fn submit(
         &mut self,
         shell: &Shell,
@@ -95,7 +95,7 @@ impl Appends {
         }));
     }
 
-    /// Notes what has ended, and waits until at most `bytes` are left.
+    /// Collects finished appends, and waits until at most `bytes` are uncommitted.
     pub(super) async fn settle(&mut self, bytes: usize) {
         loop {
             let next = if self.bytes > bytes {
@@ -112,7 +112,7 @@ impl Appends {
         }
     }
 
-    /// Fails once if a request of the partition has failed. Its position is then ahead of its log.
+    /// Returns the error of a failed append to this partition, once. Its fetch position is then ahead of its log.
     pub(super) fn check(&mut self, partition: &LedPartition) -> Result<(), CopyFailure> {
         self.failures.remove(&key(partition)).map_or(Ok(()), Err)
     }

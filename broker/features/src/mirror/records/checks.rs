@@ -19,9 +19,11 @@ use super::fetch::{self, Following, READ_COMMITTED};
 use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::limits::MIRROR_COMPARISONS;
 
-/// The special timestamps of ListOffsets, and the isolation with which the latest offset is the high watermark.
+/// The timestamp with which ListOffsets asks for the latest offset.
 const LATEST: i64 = -1;
+/// The timestamp with which ListOffsets asks for the earliest offset.
 const EARLIEST: i64 = -2;
+/// The isolation level at which the latest offset is the high watermark.
 const READ_UNCOMMITTED: i8 = 0;
 /// How long the source may search its remote storage for a time.
 const SEARCH_MS: i32 = 20_000;
@@ -129,8 +131,8 @@ impl Checks<'_> {
         Ok(())
     }
 
-    /// The last batch must still be there: a source that is started from a copy of its disks repeats ids and epochs
-    /// (mirror rule 5).
+    /// Checks that the source still has each partition's last copied batch. A source that is restored from a copy of
+    /// its disks repeats ids and epochs (mirror rule 5).
     async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
         let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
         let mut outcomes = Vec::new();

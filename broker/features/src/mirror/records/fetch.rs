@@ -28,11 +28,11 @@ pub(super) struct Following {
     pub(super) position: Position,
     /// The source's log start at the checks, or the later offset at which the mirror begins.
     pub(super) start: Offset,
-    /// The offset that the session has.
+    /// The fetch offset that the source's fetch session has for this partition.
     sent: Option<Offset>,
     /// The last response without its records, and when it was applied to the position.
     pub(super) last: Option<(Fetched, Instant)>,
-    /// Since when the source has more, and sends nothing.
+    /// Since when the source has reported more records without sending any.
     pub(super) stalled_since: Option<Instant>,
 }
 
@@ -52,17 +52,17 @@ pub(super) struct FetchSession {
 /// A response, by partition.
 #[derive(Default)]
 pub(super) struct FetchAnswers {
-    /// Either the id is nil, or the name is empty.
+    /// The response's partitions, by topic id, topic name and number. Either the id is nil, or the name is empty.
     partitions: BTreeMap<(Uuid, Arc<str>, i32), PartitionData>,
     is_by_id: bool,
-    /// Whether the partitions that it leaves out have not changed. A throttled response leaves out all.
+    /// Whether the partitions that the response omits are unchanged. A throttled response omits all.
     pub(super) is_complete: bool,
     pub(super) is_throttled: bool,
     pub(super) has_records: bool,
 }
 
 impl FetchSession {
-    /// Call this when a partition comes or goes.
+    /// Makes the next fetch start a new session. Call this when a partition is added or removed.
     pub(super) fn restart(&mut self) {
         self.epoch = 0;
     }

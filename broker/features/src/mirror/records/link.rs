@@ -24,7 +24,7 @@ use crate::mirror::limits::{
     MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
 };
 
-/// The fetches whose records a link's part of the memory has room for, and that a second of the mirror's rate has.
+/// A fetch asks for at most 1/N of its connection's memory, and 1/N of what the mirror's rate limit allows in a second.
 const FETCHES: usize = 4;
 
 /// What the links of a mirror share.
@@ -32,7 +32,7 @@ pub(super) struct Shared {
     shell: Arc<Shell>,
     pub(super) source: Source,
     router: UnboundedSender<(LedPartition, CopyFailure)>,
-    /// Until when the bytes so far use up the mirror's rate.
+    /// The time until which the bytes fetched so far use up the mirror's rate limit.
     paid_until: Mutex<Instant>,
 }
 
@@ -65,7 +65,7 @@ impl Shared {
     }
 }
 
-/// Copies the partitions that arrive. It is connected only while it has any.
+/// Copies the partitions that arrive from the router, over a connection that is open only while there are any.
 pub(super) async fn run(
     shared: Arc<Shared>,
     client: Client,
@@ -94,9 +94,11 @@ struct SourceLink<'a> {
     partitions: Vec<Following>,
     session: FetchSession,
     appends: Appends,
-    /// The links of the node that got records with their last fetch hold this, and share its memory equally.
+    /// A reference counter that this link holds if its last fetch returned records. Its holders share the node's memory
+    /// for mirroring equally.
     busy: Option<Arc<()>>,
-    /// How often the size of a fetch is halved. Before 2.5, Kafka never answers one that is larger than 10 s of its quota.
+    /// How many times the fetch size is halved. Before 2.5, Kafka never answers a fetch that is larger than 10 s of its
+    /// quota.
     halvings: u32,
 }
 
@@ -201,7 +203,7 @@ impl<'a> SourceLink<'a> {
         (full_size >> self.halvings).max(MIRROR_MIN_FETCH_BYTES)
     }
 
-    /// Returns whether any partition has got further.
+    /// Appends the fetched records of all partitions. Returns whether any partition has advanced.
     async fn append_all(&mut self, round: &mut Round) -> bool {
         self.appends.settle(usize::MAX).await;
         let count = self.partitions.len();

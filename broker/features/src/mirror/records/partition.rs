@@ -23,7 +23,7 @@ pub(super) struct LedPartition {
     pub(super) source_epoch: i32,
     pub(super) term: LeaderEpoch,
     pub(super) progress: Arc<Progress>,
-    /// The supervisor holds the other end for as long as it wants the partition copied.
+    /// Alive for as long as the supervisor wants the partition copied.
     pub(super) wanted: Weak<()>,
     /// The failures since the last fetch that worked.
     pub(super) failures: u32,
@@ -90,7 +90,7 @@ impl LedPartition {
         }
     }
 
-    /// Returns how far the log is, with all requests that were submitted before.
+    /// Returns the mirror's position in the log, including all requests that were submitted before.
     pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
         let Reply::Position(position) = self.submit(shell, MirrorRequest::Position).await? else {
             unreachable!("the machine answers with its position");
@@ -100,7 +100,7 @@ impl LedPartition {
         Ok(*position)
     }
 
-    /// Checks that this node and the others have room for records of this size, and counts them.
+    /// Checks that this node and the others have disk space for records of this size, and counts them against it.
     pub(super) fn check_room(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
         let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";

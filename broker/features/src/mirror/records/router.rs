@@ -30,11 +30,11 @@ pub(super) struct Router {
 
 /// What a partition needs next.
 pub(super) enum Step {
-    /// Find out whether it is stopped.
+    /// Check whether the partition is stopped.
     Begin { is_paused: bool, forgets_failure: bool },
-    /// Find its leader at the source.
+    /// Find the partition's leader at the source.
     Route,
-    /// Store why it is stopped.
+    /// Store why the partition is stopped.
     Stop(Stop),
 }
 
@@ -61,11 +61,11 @@ impl Router {
 struct Task {
     shell: Arc<Shell>,
     mirror: Arc<Mirror>,
-    /// Is set once the settings have passed their check.
+    /// The state that the links to the source share. Set once the mirror's settings have passed their check.
     source: Option<Arc<Shared>>,
     /// The partitions, each with the time of its next step.
     waiting: Vec<(Instant, LedPartition, Step)>,
-    /// By the id of the source's broker.
+    /// The channels to the links, by the id of the source's broker.
     links: BTreeMap<i32, UnboundedSender<Vec<LedPartition>>>,
     running: JoinSet<()>,
 }
@@ -199,7 +199,7 @@ impl Task {
     }
 }
 
-/// Returns whether the partition is to be copied.
+/// Takes a step that needs no source. Returns whether the partition is to be copied.
 async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, CopyFailure> {
     match step {
         Step::Route => Ok(true),
@@ -239,7 +239,8 @@ fn next_try(partition: &mut LedPartition) -> Instant {
     Instant::now() + pause
 }
 
-/// Only without ids does the log have to remember that a topic was deleted. With them, each look at the source shows it again.
+/// Whether a source without topic ids has lacked the topic for so long that it counts as deleted. With ids, each check
+/// shows a deletion again, so it need not be stored.
 fn is_gone_for_good(partition: &mut LedPartition) -> bool {
     if !partition.source_id.is_nil() {
         return false;

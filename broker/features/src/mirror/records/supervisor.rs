@@ -39,20 +39,20 @@ pub async fn copy_records(shell: Arc<Shell>) {
 
 struct RecordSupervisor {
     shell: Arc<Shell>,
-    /// By the id and the revision of the mirror.
+    /// The routers, by the id and the revision of their mirror.
     routers: BTreeMap<(Uuid, u64), Router>,
-    /// By our topic id and the partition.
+    /// The partitions being copied, by our topic id and partition number.
     jobs: BTreeMap<(Uuid, i32), Job>,
 }
 
-/// Dropping it ends the copying of a partition.
+/// The copying of one partition. Dropping it ends the copying.
 struct Job {
     conditions: Conditions,
     progress: Arc<Progress>,
     wanted: Arc<()>,
 }
 
-/// A partition begins again when any of these changes.
+/// The conditions under which a partition is copied. Copying restarts when any of them changes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Conditions {
     term: LeaderEpoch,
@@ -125,7 +125,8 @@ impl RecordSupervisor {
 }
 
 impl Job {
-    /// Reports a partition whose task has panicked. Others are only dropped once they are paused or stopped.
+    /// Marks the partition as failed if its task has panicked. A task drops it otherwise only once it is paused or
+    /// stopped.
     fn checked(self) -> Self {
         if Arc::weak_count(&self.wanted) == 0 {
             let state = self.progress.state();

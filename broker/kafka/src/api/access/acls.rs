@@ -47,7 +47,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _
     }
 }
 
-/// Keep the reserved memory until the response is encoded.
+/// Lists the ACLs that match the request's filter. Keep the returned memory reservation until the response is encoded.
 fn describe_acls(
     context: &RequestContext,
     request: &DescribeAclsRequest,

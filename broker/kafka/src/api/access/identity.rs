@@ -7,7 +7,7 @@ use highwater_services::base::actions::Actions;
 
 use crate::api::request::{Answer, RequestContext};
 
-/// It needs no right, because it says nothing about others.
+/// Handles DescribeIdentity. It needs no permission, because it says nothing about other users.
 pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityRequest, _: &mut Actions) -> Answer {
     let session = &context.session;
     let mut response = DescribeIdentityResponse {

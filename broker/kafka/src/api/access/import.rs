@@ -15,7 +15,8 @@ use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-/// A leader of an older release cannot decode the request, and answers as if it did not lead.
+/// The error for an import that the controller did not confirm. A leader of an older release cannot decode the request,
+/// and answers as if it did not lead.
 const NO_ANSWER: &str = "the controller did not confirm the import: repeat it, once all nodes have this release";
 
 pub(crate) fn handle(context: &RequestContext, request: ImportUsersRequest, actions: &mut Actions) -> Answer {

@@ -62,7 +62,8 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLimitsRequest,
     })
 }
 
-/// Without a right on the cluster, a client sees a prefix if it may describe a topic of that name.
+/// Returns the prefix limits that the client may see: all with DESCRIBE on the cluster, or else those whose prefix it
+/// may describe as a topic.
 fn visible_prefixes(context: &RequestContext, image: &Image, only: Option<&str>) -> Vec<PrefixLimits> {
     let rights = context.rights(image);
     let sees_all = rights.may(Operation::Describe, Resource::Cluster);

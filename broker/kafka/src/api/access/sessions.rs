@@ -49,7 +49,8 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
     })
 }
 
-/// An administrator may know a person only by the name for display.
+/// Returns the unexpired logins of a user, found by user name or by display name, which may be all that an
+/// administrator knows.
 fn logins_of(logins: &Logins, user: &str, now: Timestamp) -> Vec<StoredLogin> {
     let is_meant = |login: &StoredLogin| {
         login.user == user || login.name.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(user))

@@ -6,7 +6,7 @@ use highwater_services::base::memory::{self, MemoryUser};
 use highwater_services::memory_users::breakdown;
 use highwater_services::shell::Shell;
 
-/// Returns them without the name of the node.
+/// Returns the current capacity warnings, without the name of the node.
 pub(super) fn current(shell: &Shell) -> Vec<String> {
     let mut warnings = Vec::new();
     warnings.extend(short_memory(shell).or_else(|| closed_connections(shell)).or_else(|| exceeded_request(shell)));
@@ -33,7 +33,8 @@ pub(super) fn current(shell: &Shell) -> Vec<String> {
     warnings
 }
 
-/// Begins a little before the limit, so that the warning stays while retention frees what new segments take again.
+/// Warns if the segments take nearly all the memory that they may have. It begins a little before the limit, so that
+/// the warning stays while retention frees what new segments take again.
 fn many_segments(shell: &Shell) -> Option<String> {
     let used = shell.node.segment_use();
     if used.bytes < used.max_bytes - used.max_bytes / 16 {

@@ -10,8 +10,9 @@ use highwater_services::security::access::Resource;
 use crate::api::leaders::current::controller;
 use crate::api::request::{Answer, RequestContext};
 
-/// The types of endpoints that a request can ask for.
+/// The endpoint type with which DescribeCluster asks for the brokers.
 const BROKERS: i8 = 1;
+/// The endpoint type with which DescribeCluster asks for the controllers.
 const CONTROLLERS: i8 = 2;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeClusterRequest, _: &mut Actions) -> Answer {
@@ -40,7 +41,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeClusterRequest, 
     context.respond(&response)
 }
 
-/// Returns `None` if the broker has no listener for this client.
+/// Describes a broker. Returns `None` if it has no listener for this client.
 fn describe_broker(context: &RequestContext, broker: &Broker) -> Option<DescribeClusterBroker> {
     let listener = context.listener(broker)?;
     Some(DescribeClusterBroker {

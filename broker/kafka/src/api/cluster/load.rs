@@ -23,7 +23,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLoadRequest, _
     context.respond(&DescribeLoadResponse { samples, ..DescribeLoadResponse::default() })
 }
 
-/// Leaves out what the client may not describe, and deleted topics.
+/// Returns a group's lag history, without deleted topics and those that the client may not describe.
 fn visible_lags(context: &RequestContext, group: &str) -> Vec<LagSample> {
     let image = context.shell.image();
     let rights = context.rights(&image);

@@ -12,7 +12,7 @@ use highwater_text::terminal::escaped;
 /// Most warnings of one kind.
 const WARNINGS: usize = 20;
 
-/// Only the controller's leader has them, so that each shows once.
+/// Returns the warnings about owners. Only the controller's leader returns any, so that each shows once.
 pub(super) fn current(shell: &Shell) -> Vec<String> {
     let image = shell.image();
     if shell.node.controller().serving().is_none() {

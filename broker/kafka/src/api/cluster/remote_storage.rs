@@ -24,7 +24,8 @@ pub struct RemoteView<'a> {
     image: &'a Image,
     now: Timestamp,
     backup_ms: Option<u64>,
-    /// How long a partition counts as led if the jobs have not seen it. They do so at once, unless they cannot run.
+    /// The duration of leadership to report for a partition that the tiering jobs have not seen. They see it at once,
+    /// unless they cannot run.
     unknown_led_ms: i64,
 }
 
@@ -68,7 +69,7 @@ fn rejection(code: ErrorCode, error_message: Option<String>) -> DescribeRemoteSt
     DescribeRemoteStorageResponse { error_code: code.number(), error_message, ..Default::default() }
 }
 
-/// A topic that this node does not know is left out, like one of which it leads nothing.
+/// Describes a requested topic. Returns `None` if this node does not know it, or leads none of its partitions.
 fn named(view: &RemoteView<'_>, rights: &Rights<'_>, name: String) -> Option<RemoteTopic> {
     match rights.require(Describe, Resource::Topic(&name)) {
         Ok(()) => view.topic(view.image.topic(&name)?),
@@ -175,7 +176,7 @@ fn milliseconds(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// A bucket chooses a part of the text, and each partition may have one.
+/// Truncates a failure message, because the bucket chooses part of the text, and each partition may have one.
 fn shortened(mut failure: String) -> String {
     if let Some((end, _)) = failure.char_indices().nth(DESCRIBED_FAILURE_CHARACTERS) {
         failure.replace_range(end.., "…");

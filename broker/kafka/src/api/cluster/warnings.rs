@@ -1,6 +1,7 @@
 //! What a node reports about itself to `cluster health`: states in which it works, but not as its operator expects.
 //!
-//! Each warning is one sentence that names the node and the way out. It is computed when it is asked for, so it ends with its cause.
+//! Each warning is one sentence that names the node and the fix. It is computed when it is asked for, so it ends with
+//! its cause.
 
 use std::collections::BTreeMap;
 
@@ -110,7 +111,7 @@ fn other_cluster(shell: &Shell) -> Option<String> {
     ))
 }
 
-/// Warns of a list that would not lead the node back to its cluster.
+/// Warns if `cluster.nodes` lists too few other nodes to lead this node back to its cluster.
 fn lonely_list(shell: &Shell) -> Option<String> {
     let image = shell.image();
     let own_id = shell.config.node_id;

@@ -1,5 +1,5 @@
-//! The steps that AlterConfigs and IncrementalAlterConfigs share: what this node decides, the test of a new bucket, and the way to
-//! the controller.
+//! The steps that AlterConfigs and IncrementalAlterConfigs share: what this node decides, the test of a new bucket, and
+//! the forwarding to the controller.
 
 use std::sync::Arc;
 

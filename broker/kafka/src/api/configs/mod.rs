@@ -116,7 +116,7 @@ fn is_known(kind: i8) -> bool {
     kind == BROKER_LOGGER || ResourceType::from_number(kind).is_some()
 }
 
-/// Returns what ACLs protect the settings with.
+/// Returns the resource whose ACLs protect these settings.
 fn protected(kind: ResourceType, name: &str) -> Resource<'_> {
     match kind {
         ResourceType::Topic => Resource::Topic(name),

@@ -11,7 +11,7 @@ use highwater_services::security::access::Resource;
 
 use crate::api::request::RequestContext;
 
-/// Checks a right on the cluster. A mirror may create any topic and any ACL, so no smaller right will do.
+/// Checks a permission on the cluster. A mirror may create any topic and any ACL, so no narrower permission will do.
 fn require(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
     let cluster = Resource::Cluster;
     context.require(operation, cluster).map_err(|code| {

@@ -28,13 +28,14 @@ use crate::api::request::{Answer, RequestContext};
 
 /// The acquire mode in which MaxRecords is exact.
 const RECORD_LIMIT: i8 = 1;
-/// The errors of a partition that the next request would get, too, and how long a response with nothing else is held back.
+/// The errors of a partition that the next ShareFetch would get, too.
 const LASTING_ERRORS: [ErrorCode; 4] = [
     ErrorCode::UnknownTopicId,
     ErrorCode::TopicAuthorizationFailed,
     ErrorCode::GroupIdNotFound,
     ErrorCode::PolicyViolation,
 ];
+/// How long a response with only [`LASTING_ERRORS`] is delayed, so that the client does not spin.
 const LASTING_ERROR_WAIT: Duration = Duration::from_millis(100);
 
 /// A request whose acknowledgements have taken effect.

@@ -18,15 +18,16 @@ use crate::api::limits::{QUEUE_LOAD_WAIT, QUEUE_RESPONSE_BYTES};
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;
 
-/// What a request wants to take.
+/// A request's attempt to take records from several queues.
 pub(super) struct Taking<'a> {
     pub(super) context: &'a RequestContext,
     pub(super) group: &'a str,
     pub(super) origin: Origin,
-    /// Sorted.
+    /// The partitions to take records from, sorted.
     pub(super) partitions: Vec<PartitionId>,
     pub(super) holder: Holder,
-    /// For all partitions together. With no records at all, the request only looks whether there are any.
+    /// The limits for all partitions together. With a limit of 0 records, the request only checks whether there are
+    /// any.
     pub(super) limits: Limits,
     pub(super) min_bytes: usize,
     pub(super) max_wait: Duration,
@@ -34,7 +35,7 @@ pub(super) struct Taking<'a> {
     pub(super) session: Option<&'a ShareSession>,
 }
 
-/// What a request has got.
+/// The records and errors that a request has got from its queues.
 #[derive(Default)]
 pub(super) struct Takings {
     /// The partitions with records or an error.
@@ -43,7 +44,7 @@ pub(super) struct Takings {
     pub(super) is_isolated: bool,
     pub(super) throttle_time_ms: i32,
     empty: Vec<EmptyQueue>,
-    /// Whether the watch waits at further queues.
+    /// Whether the group's watch waits at further empty queues on behalf of this request.
     is_watching: bool,
 }
 

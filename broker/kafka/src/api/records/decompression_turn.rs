@@ -6,7 +6,7 @@
 
 use std::cell::Cell;
 
-/// What a thread decompresses in one turn. The batch that ends a turn may exceed it.
+/// How many bytes a socket thread decompresses before it yields. The last batch may exceed this.
 const TURN_BYTES: usize = 512 << 10;
 
 thread_local! {
@@ -19,12 +19,12 @@ pub(super) fn count(bytes: usize) {
     DECOMPRESSED_BYTES.set(DECOMPRESSED_BYTES.get().saturating_add(bytes));
 }
 
-/// Whether the next batch has to [`wait`].
+/// Whether this thread has used up its decompression budget, so that the next batch has to [`wait`].
 pub(super) fn is_over() -> bool {
     DECOMPRESSED_BYTES.get() >= TURN_BYTES
 }
 
-/// Lets other tasks run if the turn is over, and starts the next one.
+/// Yields to other tasks if this thread has used up its decompression budget, and renews the budget.
 pub(super) async fn wait() {
     if is_over() {
         DECOMPRESSED_BYTES.set(0);

@@ -51,7 +51,7 @@ const NOTHING: FoundOffset = FoundOffset { offset: -1, timestamp: -1, epoch: -1 
 /// The answer for a partition, or the search that finds it.
 enum OffsetLookup {
     Known(FoundOffset),
-    /// By a timestamp, or without one for the highest.
+    /// A search by timestamp, or with `None` for the highest timestamp.
     Search(Arc<dyn Partition>, Range<Offset>, Option<Timestamp>),
 }
 
@@ -111,7 +111,7 @@ fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result
     lookups
 }
 
-/// As in Kafka, only a search that may need the bucket has a deadline.
+/// Runs an offset lookup. As in Kafka, only a search that may need the bucket has a deadline.
 async fn search_in_time(
     context: &RequestContext,
     lookup: Result<OffsetLookup, ErrorCode>,

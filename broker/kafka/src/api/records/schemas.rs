@@ -16,7 +16,8 @@ use highwater_services::shell::Shell;
 use super::batch::INFLATED_HERE;
 use crate::api::request::RequestContext;
 
-/// What a batch gets for its decompressed records at first. Only one that needs more takes the memory of the topic's limit.
+/// The initial limit for a batch's decompressed records. Only a batch that needs more takes the memory of the topic's
+/// full limit.
 const FIRST_LIMIT: usize = 16 << 20;
 
 /// Whether a batch passes without slow work.
@@ -29,7 +30,7 @@ pub(super) fn passes_at_once(shell: &Shell, topic: &str, config: &TopicConfig, b
 /// Validates the batches of one request.
 pub(super) struct Validator<'a> {
     context: &'a RequestContext,
-    /// Whether the controller has confirmed the image, once it was asked.
+    /// Whether the controller has confirmed that the image is current. `None` until it was asked.
     is_current: Option<bool>,
 }
 

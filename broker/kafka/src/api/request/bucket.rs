@@ -23,7 +23,7 @@ pub(crate) struct NewSetting<'a> {
 #[derive(Default)]
 pub(crate) struct BucketTest {
     choice: Option<Choice>,
-    /// The positions of the resources that are rejected if it fails.
+    /// The positions in the request of the resources that are rejected if the test fails.
     resources: Vec<usize>,
 }
 

@@ -26,7 +26,7 @@ const UNKNOWN_OUTCOME: &str = "unknown, because the client has disconnected";
 
 /// A change of one resource.
 pub(crate) struct Change {
-    /// As in `topic:orders`.
+    /// The changed resource, such as `topic:orders`.
     resource: String,
     /// What was to be changed, without secrets.
     detail: String,
@@ -55,7 +55,7 @@ pub(super) fn report<R: ChangeRequest + Send + 'static>(
 
 struct ChangeReport<R: ChangeRequest> {
     context: RequestContext,
-    /// `None` once it was reported.
+    /// The request whose changes are to be audited. `None` once they were.
     request: Option<R>,
 }
 

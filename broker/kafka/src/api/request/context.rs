@@ -64,10 +64,10 @@ pub(crate) struct RequestParts {
     pub(crate) client: RemoteClient,
     /// Who the client is.
     pub(crate) session: Arc<Session>,
-    /// Stops reading from the client.
+    /// Pauses reading from the client's connection, to enforce quotas.
     pub(super) mute: Arc<Mute>,
     pub(super) key: ApiKey,
-    /// What the handler may ask for.
+    /// The permissions that the handler may check, as its route declares them.
     pub(super) needs: Needs,
     /// Whether ACLs limit what the client may do.
     pub(super) is_limited: bool,
@@ -140,12 +140,12 @@ impl RequestContext {
         first_fetches.note(connection, offset, client);
     }
 
-    /// Returns as whom the client takes turns for work on a topic.
+    /// Returns the identity under which the client gets its fair share of work on a topic.
     pub(crate) fn party(&self, topic: &str) -> Party {
         Party::new(self.session.user(), topic, &self.client_id)
     }
 
-    /// Returns as whom it takes turns for memory that its connection holds until it has read the response.
+    /// Returns the identity under which the client gets its fair share of the memory for responses.
     pub(crate) fn response_party(&self) -> Party {
         Party::new(self.session.user(), (self.key.number(), &self.client_id), self.client.connection.number)
     }
@@ -171,7 +171,7 @@ impl RequestContext {
         permit.amount().max(READ_BYTES)
     }
 
-    /// Corrects that reservation once the size is known.
+    /// Corrects the memory reservation of the response once its size is known.
     pub(crate) fn count_response(&self, bytes: usize) {
         let mut memory = self.response_memory.lock();
         if bytes <= READ_BYTES {
@@ -289,7 +289,7 @@ impl RequestContext {
         Response { memory: Some(Box::new(memory)), ..response }
     }
 
-    /// Like [`Self::respond_broad`], but equal requests share the response.
+    /// Like [`Self::respond_broad`], but equal concurrent requests share one response.
     pub(crate) fn respond_shared<M: Message + Send + 'static>(
         &self,
         question: SharedRequest,

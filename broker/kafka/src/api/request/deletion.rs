@@ -37,7 +37,8 @@ pub(crate) enum LastBackup {
 pub(crate) enum Deletion {
     Rejected(DeleteTopicsResponse),
     Submitted(BoxFuture<'static, DeleteTopicsResponse>),
-    /// It has not reached the controller yet, so the next request of the connection has to wait.
+    /// The last backup is running. The deletion has not reached the controller yet, so the connection's next request
+    /// has to wait.
     BackingUp(BoxFuture<'static, DeleteTopicsResponse>),
 }
 

@@ -19,7 +19,7 @@ impl Mute {
         }
     }
 
-    /// Returns the end, if it has not come yet.
+    /// Returns when reading from the connection resumes, if it is paused now.
     pub(crate) fn end(&self) -> Option<Instant> {
         let mut until = self.0.lock();
         *until = until.filter(|end| Instant::now() < *end);

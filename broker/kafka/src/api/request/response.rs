@@ -23,7 +23,7 @@ pub(crate) struct Response {
     pub(crate) chunks: Vec<Chunk>,
     /// The file ranges for the holes in `chunks`, indexed by the hole's id.
     pub(crate) slices: Vec<Slice>,
-    /// What it holds of the memory for responses.
+    /// The response's part of the memory for responses.
     pub(crate) memory: Option<Box<Permit>>,
 }
 
@@ -99,7 +99,8 @@ async fn send_slice(stream: &mut ClientSocket, slice: &Slice) -> io::Result<()> 
     Ok(())
 }
 
-/// Only slices in the page cache come here, so reading them does not wait for the disk.
+/// Writes a slice to the socket by copying it. Only slices in the page cache come here, so this does not wait for the
+/// disk.
 async fn copy_slice(stream: &mut ClientSocket, slice: &Slice) -> io::Result<()> {
     let mut at = slice.position;
     while at < slice.end {
@@ -132,7 +133,7 @@ async fn writable(stream: &mut ClientSocket) -> io::Result<()> {
     }
 }
 
-/// The end of a connection whose client reads nothing.
+/// Returns the error that closes a connection whose client reads nothing.
 pub(crate) fn write_stall() -> io::Error {
     let reason = format!("the client read none of its response for {} s", WRITE_STALL.as_secs());
     io::Error::new(io::ErrorKind::TimedOut, reason)

@@ -102,7 +102,7 @@ impl<'a> Rights<'a> {
         self.context.requester().require(&shell.authorizer, &shell.audit, self.image, operation, resource)
     }
 
-    /// Whether the client may do this with something that it did not name, and that is left out otherwise.
+    /// Whether the client may do this with a resource that it did not name, as in a listing. A denial is not audited.
     pub(crate) fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.check_listed(operation, resource);
         self.decide(operation, resource) == Access::Allowed
@@ -160,7 +160,8 @@ impl<'a> Rights<'a> {
         allowed.node.data(allowed.topic.id, partition).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
-    /// Finds a topic by its id, or by its name if the id is zero. Whether a name exists is a secret, an id is none.
+    /// Finds a topic by its id, or by its name if the id is zero, and checks the permission. An error reveals whether
+    /// an id exists, but not whether a name does.
     pub(crate) fn topic(&self, operation: Operation, name: &str, id: Uuid) -> Result<AllowedTopic<'a>, ErrorCode> {
         let topic = if id.is_nil() {
             self.require(operation, Resource::Topic(name))?;

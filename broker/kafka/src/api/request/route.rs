@@ -1,4 +1,4 @@
-//! The way from an API key to its handler.
+//! Routes an API key to its handler.
 
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;

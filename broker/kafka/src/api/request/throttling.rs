@@ -16,7 +16,7 @@ const LONGEST_MUTE: Duration = BURST;
 /// The longest time for which one response mutes a connection that exceeds its request time quota, as in Kafka.
 const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
 
-/// Where a client stands with one of its quotas.
+/// A client's state with respect to one quota: its throttle time and the quota's rate.
 struct QuotaStanding {
     /// For how long the client has to wait.
     wait: Duration,
@@ -104,12 +104,13 @@ pub(crate) fn longest_mute(key: QuotaKey) -> Duration {
     if key == QuotaKey::RequestPercentage { LONGEST_MUTE_FOR_TIME } else { LONGEST_MUTE }
 }
 
-/// 100 stands for one core.
+/// Converts CPU time to the unit of request quotas, in which 100 per second is one core.
 fn percent(taken: Duration) -> f64 {
     taken.as_secs_f64() * 100.0
 }
 
-/// Never 0 for a client that has to wait: it would take an empty response for a wrong one.
+/// Rounds a throttle time up to milliseconds. A client that has to wait must never get 0: it would take the empty
+/// response for a wrong one.
 fn milliseconds(wait: Duration) -> i32 {
     i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX)
 }

@@ -161,7 +161,8 @@ fn offset_queries(topics: &[&Arc<Topic>], start: StartFrom) -> Vec<(String, i32,
     queries
 }
 
-/// Checks that no group has the name. Should one come in between, the coordinator keeps the subscription from it.
+/// Checks that no group has the subscription's name. If one is created after this check, the coordinator keeps the
+/// subscription from using it.
 async fn check_group(shell: &Shell, client: &Client, name: &str) -> Result<(), Rejection> {
     let deadline = Instant::now() + GROUP_REMOVAL_WAIT;
     loop {

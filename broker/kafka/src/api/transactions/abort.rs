@@ -16,7 +16,7 @@ pub(super) struct AbortReport<'a> {
 }
 
 impl<'a> AbortReport<'a> {
-    /// Returns one if the id has an open transaction.
+    /// Returns a report if the transactional id has an open transaction.
     pub(super) async fn of(context: &'a RequestContext, id: &'a str) -> Option<Self> {
         let found = ask(context, id, requests::Describe(id.into())).await.ok()?;
         found.is_ongoing().then(|| Self { context, id, producer_id: found.producer.id, code: None })

@@ -48,7 +48,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRe
     })
 }
 
-/// Shows only topics that the client may see.
+/// Describes one transaction, with only the topics that the client may see.
 fn describe_one(context: &RequestContext, found: Description) -> TransactionState {
     let image = context.shell.image();
     let rights = context.rights(&image);
@@ -134,11 +134,11 @@ fn list_failed(code: ErrorCode) -> ListTransactionsResponse {
 
 /// The filters of ListTransactions, except its pattern.
 struct TransactionFilter {
-    /// `None` for all.
+    /// The transaction states to list; `None` for all.
     states: Option<Vec<String>>,
-    /// Empty for all.
+    /// The producer ids to list; empty for all.
     producer_ids: Vec<i64>,
-    /// Negative for all.
+    /// Lists only transactions that have run for longer than this; negative for all.
     older_than_ms: i64,
 }
 

@@ -46,9 +46,10 @@ use crate::api::{self, RequestError};
 
 /// The requests that return records.
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
-/// The requests that act on the records before them. They take another way to a partition, and could overtake those.
+/// The requests that act on records produced before them. They reach a partition by another path, and could overtake
+/// those records.
 const AFTER_RECORDS: [ApiKey; 2] = [ApiKey::EndTxn, ApiKey::DeleteRecords];
-/// The requests that ask where to go.
+/// The requests that look up leaders or coordinators.
 const LOOKUPS: [ApiKey; 2] = [ApiKey::Metadata, ApiKey::FindCoordinator];
 
 /// Why a connection was closed.
@@ -100,7 +101,7 @@ struct Connection {
     client: RemoteClient,
     session: Arc<Session>,
     _counted: Option<CountedClient>,
-    /// The client is logging in again.
+    /// The re-authentication in progress, if there is one.
     login: Option<StartedLogin>,
     mute: Arc<Mute>,
     /// Whether any request has arrived.
@@ -115,25 +116,26 @@ struct Connection {
     reservation: Option<(Reservation, usize)>,
     /// Since when the buffer has been large.
     large_since: Instant,
-    /// As whom it takes memory for requests.
+    /// The identity under which the connection gets its fair share of request memory.
     party: Party,
     /// The right to a buffer of `WIDE_READ_BYTES`, from a large read until the buffer is freed.
     wide_reads: Option<Permit>,
     pending: VecDeque<PendingRequest>,
-    /// There was no memory for the next request. It waits until a response has been sent, which frees memory.
+    /// Whether the next request found no memory. It waits until a response has been sent, which frees memory.
     lacks_memory: bool,
-    /// What it may produce while the disk is behind.
+    /// The connection's token bucket for produced bytes while the disk applies backpressure.
     share: Share,
-    /// Its last requests in a row that asked where to go while this node was cut off.
+    /// The number of consecutive leader and coordinator lookups while this node was isolated from the cluster.
     isolated_lookups: u32,
     actions: Actions,
     /// Progress of the incomplete request in the buffer.
     progress: Option<RequestProgress>,
     last_input: Instant,
     is_stopping: bool,
-    /// The client should have logged in again. Only requests from before are still answered.
+    /// Whether the client has missed its re-authentication. Only earlier requests are still answered.
     is_expired: bool,
-    /// The session ended while the node took no requests, so a login may be waiting. Until then it is accepted, and nothing else.
+    /// The extended deadline for re-authentication, if the session expired while the node was not reading requests.
+    /// Until then, only a login is accepted.
     login_due: Option<Instant>,
 }
 
@@ -310,8 +312,8 @@ impl Connection {
         result
     }
 
-    /// Lets the first request and the first produce wait if other connections have used up their quotas, and returns whether the
-    /// next one does. Later ones wait after the one before, which a client would escape by connecting again.
+    /// Throttles a connection's first request and first produce if the client's other connections have used up its
+    /// quota, and returns whether it did. Otherwise a client could escape throttling by reconnecting.
     fn inherits_debt(&mut self) -> bool {
         let is_first = !self.has_asked;
         let is_first_produce = !self.has_produced && self.next_has_key(ApiKey::Produce);
@@ -371,7 +373,7 @@ impl Connection {
         }
     }
 
-    /// Whether the next request may start. A login waits for all requests before it.
+    /// Whether the next request may start. A re-authentication waits for all requests before it.
     fn may_take(&self) -> bool {
         self.has_room()
             && !self.is_expired
@@ -453,7 +455,7 @@ impl Connection {
         }
     }
 
-    /// Whether another request may start. Small requests may have large responses, so these count as well.
+    /// Whether the limits on pending requests and on unsent response bytes let another request start.
     fn has_room(&self) -> bool {
         let answers = self.pending.iter().map(|pending| match &pending.answer {
             Answer::Ready(response) => response.len(),
@@ -645,7 +647,7 @@ fn has_key(frame: &[u8], key: ApiKey) -> bool {
 
 /// Returns the client id of a request without its length, once that much has arrived.
 fn client_id(frame: &[u8]) -> Option<Cow<'_, str>> {
-    /// The key, the version and the correlation id.
+    /// The bytes of a request header before the client id: API key, version and correlation id.
     const BYTES_BEFORE: usize = 8;
 
     let (length, rest) = frame.get(BYTES_BEFORE..)?.split_first_chunk()?;

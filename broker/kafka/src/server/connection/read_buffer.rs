@@ -19,8 +19,8 @@ use crate::server::limits::{
 use crate::server::proxy;
 
 thread_local! {
-    /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
-    /// buffers.
+    /// A buffer that the idle connections of a thread read into, so that ten thousand idle connections need no ten
+    /// thousand buffers.
     static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into());
 }
 
@@ -128,7 +128,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests take turns.
+    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests run one
+    /// after another.
     async fn reserve_large(&mut self, bytes: usize) -> Result<(), CloseReason> {
         let is_counted = self.buffer_memory.as_ref().is_some_and(|permit| permit.amount() >= bytes);
         if is_counted || self.reservation.is_some() || bytes <= self.shell.budget.memory.largest_permit() {

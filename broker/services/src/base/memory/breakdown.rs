@@ -48,7 +48,7 @@ pub struct Breakdown {
 pub struct LastBreakdown(Mutex<Option<(Instant, Breakdown)>>);
 
 impl MemoryUser {
-    /// Returns its name in metrics and in fields of the log.
+    /// Returns the name of this use of memory in metrics and log fields.
     pub fn name(self) -> &'static str {
         match self {
             Self::Replicas => "replicas",
@@ -69,7 +69,7 @@ impl MemoryUser {
         }
     }
 
-    /// Returns how to make it use less, or what else to do.
+    /// Returns advice for an operator on how to reduce this use of memory.
     pub fn advice(self) -> &'static str {
         match self {
             Self::Replicas => "delete unused topics, add nodes",
@@ -92,7 +92,7 @@ impl MemoryUser {
         }
     }
 
-    /// Returns it as the subject of a sentence, in the plural.
+    /// Returns the name of this use of memory as the plural subject of a sentence.
     fn subject(self) -> &'static str {
         match self {
             Self::Replicas => "the replicas of partitions",
@@ -117,7 +117,8 @@ impl MemoryUser {
 }
 
 impl Breakdown {
-    /// `used_bytes` is the measured use of the container. No estimate counts as more than that.
+    /// Combines the estimates with `used_bytes`, the measured use of the container. No estimate counts as more than
+    /// that.
     pub fn new(used_bytes: usize, estimates: impl IntoIterator<Item = (MemoryUser, usize)>) -> Self {
         let known: Vec<_> = estimates.into_iter().map(|(user, bytes)| (user, bytes.min(used_bytes))).collect();
         let known_bytes: usize = known.iter().map(|(_, bytes)| bytes).sum();

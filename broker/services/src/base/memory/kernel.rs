@@ -8,7 +8,7 @@ use rustix::io::Errno;
 
 use super::cgroups::{self, Hierarchy, Mount};
 
-/// These are read only once, because a host may have thousands of mounts.
+/// The cgroup mounts of this process. They are read only once, because a host may have thousands of mounts.
 static MOUNTS: LazyLock<Vec<Mount>> = LazyLock::new(|| {
     let mountinfo = read("/proc/self/mountinfo").unwrap_or_default();
     cgroups::mounts(&mountinfo, Path::new("/sys/fs/cgroup"))
@@ -25,14 +25,14 @@ pub(super) struct Limit {
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Cgroup {
     folder: PathBuf,
-    /// `usize::MAX` if it has none.
+    /// The cgroup's memory limit; `usize::MAX` if it has none.
     limit_bytes: usize,
 }
 
 /// What the kernel charges to a cgroup and cannot reclaim.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Charged {
-    /// The resident heaps of all its processes, and its files in memory.
+    /// The resident heaps of all processes in the cgroup, and its files in memory.
     pub(super) process_bytes: usize,
     /// Memory of the cgroup's sockets, and its other kernel memory. Only cgroup v2 reports this.
     pub(super) kernel_bytes: Option<usize>,
@@ -72,7 +72,7 @@ impl Limit {
         })
     }
 
-    /// Whether it is that of a cgroup. The memory of a host is also for other programs.
+    /// Whether the limit comes from a cgroup. Otherwise it is the host's memory, which other programs share.
     pub(super) fn is_of_cgroup(&self) -> bool {
         !self.cgroups.is_empty()
     }
@@ -148,7 +148,8 @@ fn number_after(text: &str, label: &str) -> Option<usize> {
     rest.split_whitespace().next()?.parse().ok()
 }
 
-/// Returns no text if the file is missing or forbidden. It fails only while descriptors or memory are short.
+/// Reads a file, or returns an empty string if it is missing or forbidden. Fails only while descriptors or memory are
+/// short.
 fn read(path: impl AsRef<Path>) -> io::Result<String> {
     match std::fs::read(path) {
         Ok(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),

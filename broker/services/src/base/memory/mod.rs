@@ -25,7 +25,8 @@ use super::sockets;
 
 /// Below this limit, fixed buffers shrink no further.
 const LEAST_BYTES: usize = 256 << 20;
-/// Has the memory request of a pod that has no limit. Older releases would reject a name that begins with `HIGHWATER_`.
+/// The environment variable with the memory request of a pod that has no limit. Older releases would reject a name that
+/// begins with `HIGHWATER_`.
 const REQUEST_VARIABLE: &str = "POD_MEMORY_REQUEST";
 
 static PROCESS: LazyLock<ProcessMemory> = LazyLock::new(ProcessMemory::new);
@@ -36,7 +37,7 @@ static SET_FREE_PAGES: OnceLock<fn(FreePages)> = OnceLock::new();
 pub enum FreePages {
     /// The allocator keeps free pages for ten seconds, or for as long as the node is idle. This is faster.
     Keep,
-    /// The thread that frees them returns them to the kernel.
+    /// The thread that frees pages returns them to the kernel at once.
     Return,
 }
 
@@ -48,10 +49,10 @@ struct ProcessMemory {
     foreign_bytes: AtomicUsize,
     heap_bytes: AtomicUsize,
     kernel_bytes: AtomicUsize,
-    /// What may have been allocated since.
+    /// The bytes that may have been allocated since the last measurement.
     expected_bytes: AtomicUsize,
     requested_bytes: Option<usize>,
-    /// With the time at which it was read.
+    /// The memory limit, and when it was read.
     limit: Mutex<(Limit, Instant)>,
     free_pages: Mutex<FreePages>,
 }
@@ -104,7 +105,8 @@ impl ProcessMemory {
         }
     }
 
-    /// Returns whether that is a change. Other threads wait for it, so that they allocate nothing meanwhile.
+    /// Tells the allocator what to do with free pages, and returns whether that is a change. Other threads wait for
+    /// this call, so that they allocate nothing meanwhile.
     fn set_free_pages(&self, wanted: FreePages) -> bool {
         let Some(tell_allocator) = SET_FREE_PAGES.get() else { return false };
         let mut free_pages = self.free_pages.lock();
@@ -174,13 +176,14 @@ pub fn of_container() -> MemoryUse {
     MemoryUse { limit_bytes, used_bytes: current().used_bytes + foreign_bytes() }
 }
 
-/// Like [`current`], once all that is promised has been filled.
+/// Returns the memory use as it will be once all reservations are filled.
 pub fn with_reservations() -> MemoryUse {
     let memory = current();
     MemoryUse { used_bytes: memory.used_bytes + reservation::total_bytes(), ..memory }
 }
 
-/// Like [`current`], but within the memory request of the pod. It sizes caches and buffers, and rejects nobody.
+/// Returns the memory use within the pod's memory request instead of its limit. This sizes caches and buffers, and
+/// rejects no request.
 pub fn planned() -> MemoryUse {
     let memory = current();
     MemoryUse { limit_bytes: memory.limit_bytes.min(available_bytes()), ..memory }
@@ -197,7 +200,7 @@ pub fn available_bytes() -> usize {
     limit_bytes.min(PROCESS.requested_bytes.unwrap_or(usize::MAX)).max(LEAST_BYTES)
 }
 
-/// Returns the size of a fixed buffer in this process.
+/// Scales a buffer's full size down to the memory that this process has.
 pub fn scaled(full_bytes: usize) -> usize {
     scaled_to(available_bytes(), full_bytes)
 }
@@ -222,7 +225,7 @@ pub(crate) fn is_half_free() -> bool {
     is_in_container() && !planned().is_above_half()
 }
 
-/// Whether a client may have this much more whatever it has already, because that makes memory short for nobody.
+/// Whether `bytes` more can be granted regardless of fair shares, because memory would not become short.
 pub(crate) fn has_plenty_for(bytes: usize) -> bool {
     let mut promised = with_reservations();
     promised.used_bytes = promised.used_bytes.saturating_add(bytes);

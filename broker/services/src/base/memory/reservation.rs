@@ -18,7 +18,7 @@ struct Refusal {
     at: Instant,
 }
 
-/// Memory that was free, and that a job is about to use. Dropping it ends the reservation.
+/// A reservation of free memory that a job is about to use. Dropping it ends the reservation.
 #[derive(Debug, Default)]
 pub struct Reservation {
     bytes: usize,
@@ -48,7 +48,7 @@ impl Reservation {
         RESERVED_BYTES.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Returns the part that is in use by now, which the measurement counts instead.
+    /// Reduces the reservation to `bytes`. The rest is in use by now, and the measurement counts it instead.
     pub fn shrink_to(&mut self, bytes: usize) {
         if bytes < self.bytes {
             RESERVED_BYTES.fetch_sub(self.bytes - bytes, Ordering::Relaxed);

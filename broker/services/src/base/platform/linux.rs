@@ -42,7 +42,7 @@ pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(sockopt::socket_acceptconn(socket)?)
 }
 
-/// Lowers the priority of the current thread. After a failure, its work is merely less polite.
+/// Lowers the priority of the current thread. A failure is ignored.
 pub fn set_thread_niceness(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, niceness);
 }

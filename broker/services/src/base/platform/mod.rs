@@ -20,7 +20,7 @@ pub(crate) enum Direction {
     Send,
 }
 
-/// What such a buffer may hold, and what it holds.
+/// The capacity of a socket buffer, and the bytes in it.
 #[derive(Clone, Copy)]
 pub(crate) struct BufferUse {
     pub(crate) size_bytes: usize,

@@ -14,7 +14,7 @@ use super::{BufferUse, Direction};
 
 pub const DESCRIPTORS: &str = "/dev/fd";
 
-/// What a full socket does not take of this is read again.
+/// How many bytes of a file are read for one write to a socket. What a full socket does not accept is read again.
 const SEND_BYTES: usize = 64 << 10;
 /// `OPEN_MAX` of macOS. A process there starts with 256 open files, and cannot reach its maximum, which is infinite.
 const OPEN_FILES: u64 = 10_240;
@@ -35,12 +35,12 @@ pub fn avoid_pacing(_: impl AsFd) -> io::Result<()> {
     Ok(())
 }
 
-/// The system's own limit stays.
+/// Does nothing: the system's own retransmission limit stays.
 pub fn limit_retransmission(_: impl AsFd, _: Duration) -> io::Result<()> {
     Ok(())
 }
 
-/// No memory limit counts the buffers of sockets here, so they keep the sizes that the system gives them.
+/// Returns `None`. No memory limit counts socket buffers on this system, so they keep the sizes that it gives them.
 pub(crate) fn socket_buffers(_: RawFd) -> Option<[BufferUse; 2]> {
     None
 }
@@ -59,7 +59,8 @@ pub fn is_socket(descriptor: &DirEntry) -> bool {
     descriptor.path().metadata().is_ok_and(|metadata| metadata.file_type().is_socket())
 }
 
-/// macOS cannot read `SO_ACCEPTCONN`. So a connection that has ended counts too, and then accepts nothing.
+/// Whether a socket listens. macOS cannot read `SO_ACCEPTCONN`, so an ended connection counts too, and then accepts
+/// nothing.
 pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(rustix::net::getpeername(socket).is_err())
 }
@@ -77,7 +78,8 @@ pub(crate) fn host_name() -> Option<String> {
     NAME.get_or_init(|| output_of("/usr/bin/uname", &["-n"])).clone()
 }
 
-/// Only macOS has this setting. Elsewhere a killed node assumes that the page cache is lost.
+/// Returns an id that changes with each boot, which only macOS has. Elsewhere a killed node assumes that the page cache
+/// is lost.
 pub fn boot_id() -> Option<String> {
     static ID: OnceLock<Option<String>> = OnceLock::new();
     ID.get_or_init(|| output_of("/usr/sbin/sysctl", &["-n", "kern.bootsessionuuid"])).clone()

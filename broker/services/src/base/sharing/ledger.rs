@@ -1,4 +1,4 @@
-//! The rules of a pool: who holds how much, and whose turn it is.
+//! The fair scheduling of a pool: who holds how much, and who is served next.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -24,27 +24,30 @@ pub enum Hold {
 pub(super) struct Demand {
     pub(super) party: Party,
     pub(super) more: usize,
-    /// What the same permit has already.
+    /// The amount that the requesting permit holds already.
     pub(super) own: usize,
 }
 
+/// The accounts and wait queues of one pool.
+///
 /// Invariant: `used` is the sum of what the users hold, and an account exists only while it holds or waits.
 pub(super) struct Ledger {
     pub(super) capacity: usize,
     pub(super) used: usize,
     hold: Hold,
-    /// Whether its grants are memory that their holders are about to fill.
+    /// Whether grants are memory that their holders are about to fill, and so count as reserved.
     reserves_memory: bool,
     accounts: BTreeMap<Party, Account>,
     lines: BTreeMap<Party, VecDeque<Waiter>>,
-    /// Counts events, for turns and tickets.
+    /// A logical clock that orders grants and waiters.
     clock: u64,
 }
 
 struct Account {
     held: usize,
     waiters: usize,
-    /// When it was opened, or last took or returned something.
+    /// The logical time at which the account was opened, or last took or returned something. It breaks ties
+    /// round-robin.
     turn: u64,
 }
 
@@ -59,7 +62,7 @@ impl Ledger {
         Self { capacity, used: 0, hold, reserves_memory, accounts: BTreeMap::new(), lines: BTreeMap::new(), clock: 0 }
     }
 
-    /// Returns the most that one permit has to wait for. A larger job still has to run.
+    /// Returns the largest amount that one permit waits for. A larger job gets this amount, so that it can still run.
     pub(super) fn largest(&self) -> usize {
         match self.hold {
             Hold::Brief => self.capacity,
@@ -79,7 +82,7 @@ impl Ledger {
         self.lines.values().map(VecDeque::len).sum()
     }
 
-    /// Grants a demand, unless it does not fit or would overtake a waiter whose turn it is.
+    /// Grants a demand, unless it does not fit or would overtake a waiter with a higher priority.
     pub(super) fn try_grant(&mut self, demand: Demand) -> bool {
         // A permit that grows passes its own line, which may be waiting for that permit.
         let is_behind_itself = demand.own == 0 && self.lines.contains_key(&demand.party);
@@ -93,7 +96,7 @@ impl Ledger {
         true
     }
 
-    /// Puts a demand into its party's line, and returns its ticket.
+    /// Adds a demand to its caller's wait queue, and returns a ticket to cancel it with.
     pub(super) fn enqueue(&mut self, demand: Demand, granted: oneshot::Sender<Reservation>) -> u64 {
         self.update(demand.party, |account, _| account.waiters += 1);
         let waiter = Waiter { ticket: self.clock, demand, granted };
@@ -116,7 +119,7 @@ impl Ledger {
         self.serve();
     }
 
-    /// Grants waiting demands in their turn.
+    /// Grants waiting demands in fair order, as long as they fit.
     pub(super) fn serve(&mut self) {
         while let Some(demand) = self.next_demand().filter(|demand| self.fits(*demand)) {
             debug_assert!(self.is_in_order(demand.party), "the requests of a party are out of order (sharing rule 1)");
@@ -148,31 +151,34 @@ impl Ledger {
         });
     }
 
-    /// Whether a holder has more than a waiting party, by more than a margin.
+    /// Whether `holder` holds more than some waiting caller, by more than `margin`.
     pub(super) fn is_wanted_from(&self, holder: Party, margin: usize) -> bool {
         self.lines.keys().any(|waiter| self.exceeds(holder, *waiter, margin))
     }
 
-    /// Whether any holder has more than a party, by more than a margin.
+    /// Whether any caller holds more than `party`, by more than `margin`.
     pub(super) fn has_richer_than(&self, party: Party, margin: usize) -> bool {
         self.accounts.keys().any(|holder| holder.is_member() && self.exceeds(*holder, party, margin))
     }
 
-    /// Compares two parties on the first level on which they differ.
+    /// Whether `holder` holds more than `other` by more than `margin`, on the first level (user, subject, member) on
+    /// which they differ.
     fn exceeds(&self, holder: Party, other: Party, margin: usize) -> bool {
         let mut levels = holder.levels().into_iter().zip(other.levels());
         let difference = levels.find(|(holder, other)| holder != other);
         difference.is_some_and(|(holder, other)| self.held(holder) > self.held(other) + margin)
     }
 
-    /// Returns the demand whose turn it is. Others wait behind one that does not fit only if that will change soon.
+    /// Returns the demand to serve next. One that does not fit blocks the others only in a pool whose holders return
+    /// their amounts soon.
     fn next_demand(&self) -> Option<Demand> {
         let firsts = self.lines.values().map(|line| line[0].demand);
         let candidates = firsts.filter(|demand| self.hold == Hold::Brief || self.fits(*demand));
         candidates.min_by_key(|demand| self.rank(demand.party))
     }
 
-    /// The lowest rank goes first. A newcomer stands behind those that hold nothing and wait already.
+    /// Returns a caller's sort key for fair scheduling: the lowest goes first. A new caller sorts after waiting ones
+    /// that hold nothing.
     fn rank(&self, party: Party) -> [(usize, u64); 3] {
         party.levels().map(|key| self.accounts.get(&key).map_or((0, u64::MAX), |account| (account.held, account.turn)))
     }
@@ -183,7 +189,7 @@ impl Ledger {
         debug_assert!(self.used <= self.capacity || is_alone, "a grant exceeds the pool (sharing rule 2)");
     }
 
-    /// Whether the requests of a party wait in the order in which they came. Permits that grow pass them.
+    /// Whether a caller's requests wait in FIFO order, apart from permits that grow, which go first.
     fn is_in_order(&self, party: Party) -> bool {
         let waiters = self.lines.get(&party).into_iter().flatten();
         waiters.filter(|waiter| waiter.demand.own == 0).is_sorted_by_key(|waiter| waiter.ticket)
@@ -219,7 +225,7 @@ impl Ledger {
         waiter
     }
 
-    /// Changes the three accounts of a party.
+    /// Applies a change to a caller's accounts on all three levels: user, subject and member.
     fn update(&mut self, party: Party, change: impl Fn(&mut Account, u64)) {
         self.clock += 1;
         for key in party.levels() {

@@ -1,4 +1,4 @@
-//! The one way in which callers share memory, threads and places. `docs/internals/sharing.md` lists the pools.
+//! The one way in which callers share memory, threads and slots. `docs/internals/sharing.md` lists the pools.
 //!
 //! Invariant: of the callers that wait for a pool, the one that holds least is served first (promise P12).
 
@@ -25,7 +25,7 @@ use super::page::Page;
 pub struct Pools(Mutex<Vec<NamedPool>>);
 
 struct NamedPool {
-    /// Its name in the metrics.
+    /// The pool's name in the metrics.
     name: &'static str,
     pool: Arc<Pool>,
     sizing: Sizing,
@@ -38,7 +38,7 @@ pub enum Sizing {
     /// Memory that its holders are about to fill. All such pools share the free memory, each up to this size.
     Buffers { full_bytes: usize },
     /// Buffer memory for requests and responses, whose clients are rejected if it runs out. In a container, it is
-    /// limited only by the free memory, and its callers take turns only while that is short.
+    /// limited only by the free memory, and fair shares apply only while that is short.
     Clients { full_bytes: usize },
     /// Memory that its holders can do without. It grows until memory is short, and keeps this size in any case.
     Cache { least_bytes: usize },

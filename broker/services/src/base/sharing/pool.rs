@@ -11,7 +11,7 @@ use super::party::Party;
 use crate::base::limits::{RECLAIM_WAIT, SHORTAGE_CHECK, SHORTAGE_STALL};
 use crate::base::memory::{self, Reservation};
 
-/// Bytes, threads or places that callers share.
+/// Bytes, threads or slots that callers share fairly.
 pub struct Pool {
     ledger: Mutex<Ledger>,
     has_new_waiter: Notify,
@@ -24,7 +24,7 @@ pub struct Pool {
 pub(super) struct Grants {
     /// Whether granted bytes count as used memory until their holders have filled them.
     pub(super) reserve_memory: bool,
-    /// Whether grants ignore the pool's capacity and the callers' turns while there is plenty of memory.
+    /// Whether grants ignore the pool's capacity and fair shares while there is plenty of memory.
     pub(super) exceed_capacity: bool,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Figures {
     pub(super) waited: Duration,
 }
 
-/// A demand that waits. Dropping it withdraws the demand, unless its permit has got it.
+/// A queued request for part of a pool. Dropping it withdraws the request, unless it was granted to its permit.
 struct Wait<'a> {
     pool: &'a Pool,
     demand: Demand,
@@ -68,20 +68,21 @@ impl Pool {
         Permit { pool: Arc::clone(self), party, amount: 0, unfilled: Reservation::default() }
     }
 
-    /// Waits for the party's turn, and takes an amount.
+    /// Waits until the caller's fair share allows `amount`, and takes it.
     pub async fn take(self: &Arc<Self>, party: Party, amount: usize) -> Permit {
         let mut permit = self.empty(party);
         permit.grow_to(amount).await;
         permit
     }
 
-    /// Takes an amount if the party may have it now.
+    /// Takes `amount` if the caller's fair share allows that now.
     pub fn try_take(self: &Arc<Self>, party: Party, amount: usize) -> Option<Permit> {
         let mut permit = self.empty(party);
         permit.try_resize(amount).then_some(permit)
     }
 
-    /// Takes a free place, or one of a party that has at least two more. Holders have to await [`Permit::reclaimed`].
+    /// Takes a free slot, or reclaims one from a caller that has at least two more. Holders have to await
+    /// [`Permit::reclaimed`].
     pub async fn claim_place(self: &Arc<Self>, party: Party) -> Option<Permit> {
         let free = self.try_take(party, 1);
         if free.is_some() || !self.ledger.lock().has_richer_than(party, 1) {
@@ -123,12 +124,12 @@ impl Pool {
         self.ledger.lock().has_waiters()
     }
 
-    /// Whether a holder should give some up: it has more than a party that waits, by more than a margin.
+    /// Whether `holder` should release some of the pool: it holds more than a waiting caller, by more than `margin`.
     pub fn is_wanted_from(&self, holder: Party, margin: usize) -> bool {
         self.ledger.lock().is_wanted_from(holder, margin)
     }
 
-    /// Completes when a slow client has had its memory for too long, and a party with less waits for it.
+    /// Completes when a slow client has held its memory for too long, and a caller that holds less waits for it.
     pub async fn overstayed(&self, holder: Party, since: tokio::time::Instant) {
         tokio::time::sleep_until(since + SHORTAGE_STALL).await;
         while !self.is_wanted_from(holder, 0) {
@@ -151,7 +152,7 @@ impl Permit {
         self.amount
     }
 
-    /// Waits until it has an amount, or the most that one permit has to wait for.
+    /// Waits until the permit holds `amount`, or the largest amount that the pool grants to one permit.
     pub async fn grow_to(&mut self, amount: usize) {
         if amount <= self.amount || self.try_resize(amount) {
             return;
@@ -178,7 +179,7 @@ impl Permit {
         drop(reservation);
     }
 
-    /// Changes the amount, unless that is more than the party may have now.
+    /// Resizes the permit, unless that exceeds the caller's fair share now.
     pub fn try_resize(&mut self, amount: usize) -> bool {
         if amount <= self.amount {
             self.unfilled.shrink_to(amount);
@@ -202,7 +203,8 @@ impl Permit {
         true
     }
 
-    /// Counts what is in use already, even beyond the capacity. Later callers then wait longer.
+    /// Resizes the permit without waiting, even beyond the pool's capacity, for memory that is in use already. Later
+    /// callers then wait longer.
     pub fn resize(&mut self, amount: usize) {
         self.set_amount(amount);
         self.set_filled(amount);
@@ -232,7 +234,7 @@ impl Permit {
         }
     }
 
-    /// Completes when its place has gone to a caller of [`Pool::claim_place`].
+    /// Completes when the permit's slot is needed by a caller of [`Pool::claim_place`].
     pub async fn reclaimed(&mut self) {
         loop {
             let new_waiter = self.pool.has_new_waiter.notified();

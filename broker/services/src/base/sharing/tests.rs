@@ -1,4 +1,4 @@
-//! The order of turns, and what one party may take.
+//! Tests the order in which a pool serves callers, and how much one caller may take.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use super::ledger::{Demand, Ledger};
 use super::*;
 
-/// Reads `user/subject/member`.
+/// Parses a caller's identity from `user/subject/member`.
 fn party(path: &str) -> Party {
     let mut names = path.split('/');
     Party::new(names.next().unwrap(), names.next(), names.next())

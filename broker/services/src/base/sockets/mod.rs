@@ -30,16 +30,16 @@ static NEXT_SWEEP: Mutex<Option<Instant>> = Mutex::new(None);
 #[derive(Clone, Copy)]
 pub struct SocketTotals {
     pub count: usize,
-    /// What their buffers held at the last sweep.
+    /// The bytes in all socket buffers at the last check.
     pub queued_bytes: usize,
 }
 
 /// The two buffers of a socket. Its lock is taken before that of [`SHARES`].
 struct SocketBuffers {
-    /// `None` once the socket closes, and its number may go to another one.
+    /// The socket's file descriptor. `None` once the socket closes, because the number may be reused.
     descriptor: Option<RawFd>,
     segment_bytes: usize,
-    /// These two are indexed by [`Direction`].
+    /// The receive and the send buffer, indexed by [`Direction`].
     buffers: [Buffer; 2],
     busy_at: [Option<Instant>; 2],
 }
@@ -92,7 +92,7 @@ impl SocketBuffers {
         shared
     }
 
-    /// Call this before the socket is closed.
+    /// Stops tracking the buffers. Call this before the socket is closed.
     fn close(&mut self) {
         let Some(descriptor) = self.descriptor.take() else { return };
         SOCKETS.lock().remove(&descriptor);

@@ -11,7 +11,8 @@
 pub(super) const BASE_BYTES: usize = 128 << 10;
 /// The least size of a buffer, when memory is short and there are thousands of connections.
 pub(super) const LEAST_BYTES: usize = 16 << 10;
-/// A sender waits 200 ms whenever the window is smaller than a segment, and a segment may grow to twice its first size.
+/// A socket buffer holds at least this many TCP segments. A sender waits 200 ms whenever the window is smaller than a
+/// segment, and a segment may grow to twice its first size.
 const LEAST_SEGMENTS: usize = 4;
 /// The kernel sizes a receive buffer for twice the bytes of a round trip, plus the overhead of their packets.
 const BUFFER_PER_PEAK: usize = 3;
@@ -20,7 +21,7 @@ const BUFFER_PER_PEAK: usize = 3;
 #[derive(Clone, Copy)]
 pub(super) struct Shares {
     pub(super) budget_bytes: usize,
-    /// What each buffer may have without a share.
+    /// The size that each socket buffer may have without counting against the budget.
     pub(super) base_bytes: usize,
     pub(super) grown_bytes: usize,
     /// The busy buffers that have a share, or want one. An idle buffer gives its memory up when others need it.
@@ -30,7 +31,7 @@ pub(super) struct Shares {
 /// The receive or the send buffer of a socket.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Buffer {
-    /// What it counts against the budget.
+    /// The bytes that this buffer counts against the budget.
     pub(super) grown_bytes: usize,
     pub(super) is_sharer: bool,
     /// The size that the node has set. Without one, the kernel tunes it.
@@ -59,13 +60,14 @@ pub(super) enum Resize {
 }
 
 impl Shares {
-    /// Returns the rule for a connection with segments of this size. On the loopback, they have 32 KiB or more.
+    /// Raises the base size of buffers for a connection with TCP segments of this size. On the loopback, they have 32
+    /// KiB or more.
     pub(super) fn for_segments(self, segment_bytes: usize) -> Self {
         let least_bytes = (LEAST_SEGMENTS * segment_bytes).min(BASE_BYTES);
         Self { base_bytes: self.base_bytes.max(least_bytes), ..self }
     }
 
-    /// Decides about a buffer that has this size now.
+    /// Decides whether to cap or restore a socket buffer of this size. `None` leaves it as it is.
     pub(super) fn decide(self, buffer: Buffer, size_bytes: usize, is_busy: bool) -> Option<Resize> {
         let allowed_bytes = self.base_bytes + if is_busy { self.share_of(buffer) } else { 0 };
 

@@ -8,16 +8,16 @@ use highwater_protocol::mirror::Severity;
 
 use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 
-/// One thing to know. The worst sort first.
+/// A problem that a mirror reports to its operator. The most severe ones sort first.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
     pub severity: Severity,
     pub kind: FindingKind,
-    /// Which one, or nothing if it is about several.
+    /// The name of the affected resource; empty if the finding is about several.
     pub name: String,
-    /// A whole statement, which needs neither kind nor name beside it.
+    /// A complete sentence that can be shown without the kind and the name.
     pub message: String,
-    /// If it says that the thing of this name is not copied: its kind.
+    /// The kind of the resource, if the finding says that the named resource is not copied.
     pub left_out: Option<Holding>,
 }
 

@@ -10,14 +10,15 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
-/// A pass that no attempt has waited for during this time belongs to a promotion that was given up.
+/// If no promotion attempt has waited for a pass over the registry for this long, the promotion counts as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(120);
 
-/// The passes between two attempts, by the id of their mirror.
+/// The passes over source registries that continue between two attempts of a promotion, by mirror id.
 #[derive(Default)]
 pub struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
 
-/// What must not change during a pass.
+/// The mirror's revision and the source's end offsets. A pass over the registry is only valid while these stay the
+/// same.
 #[derive(PartialEq, Eq)]
 pub struct Standstill {
     pub revision: u64,
@@ -32,7 +33,7 @@ pub enum PassState {
     Failed(String),
 }
 
-/// Dropping it ends the pass.
+/// A running final pass over a source's registry. Dropping it cancels the pass.
 struct LastPass {
     standstill: Standstill,
     task: JoinSet<Result<(), String>>,

@@ -32,19 +32,19 @@ pub struct Mirrors {
     pub iam_guard: Arc<Guard>,
     pub progress: ProgressTable,
     pub last_passes: LastPasses,
-    /// Each connection that gets records holds this, so it counts them.
+    /// A reference counter: each connection that receives mirrored records holds a clone.
     pub links: Arc<()>,
-    /// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
+    /// The rate limiter of each source registry, by its URLs. Passes, commands and readers of unknown schemas share it.
     paces: Mutex<BTreeMap<String, Arc<Pace>>>,
     /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
     pub findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
-    /// What is compared of each mirror's registry.
+    /// The schema versions that are known to be equal on both sides, for each mirror's registry.
     compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
     pub lookups: Semaphore,
 }
 
-/// What is copied at its own pace, so that a slow registry does not hold up offsets.
+/// A part of a mirror's state that is copied independently, so that a slow registry does not hold up offsets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum MirrorPart {
     Topics,
@@ -76,7 +76,7 @@ impl Mirrors {
         }
     }
 
-    /// Returns the pace of the registry at these URLs, and forgets those that nobody needs.
+    /// Returns the rate limiter of the registry at these URLs, and drops unused ones.
     pub fn pace(&self, image: &Image, urls: &str) -> Arc<Pace> {
         let mut paces = self.paces.lock();
         let pace = paces.entry(urls.to_owned()).or_insert_with(|| Arc::new(Pace::new(MIRROR_REGISTRY_INTERVAL)));
@@ -89,7 +89,8 @@ impl Mirrors {
         pace
     }
 
-    /// Returns what is compared of a mirror's registry, and forgets that of registries that are no longer copied.
+    /// Returns the schema versions of a mirror that are known to be equal on both sides. Drops those of registries that
+    /// are no longer copied.
     pub fn compared(&self, image: &Image, mirror: &Mirror) -> Arc<Compared> {
         let key = |mirror: &Mirror| (mirror.uuid(), mirror.settings.get(REGISTRY).cloned());
         let mut all = self.compared.lock();

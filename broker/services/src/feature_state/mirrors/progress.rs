@@ -94,12 +94,13 @@ impl Progress {
     }
 }
 
-/// When the source last reported an end that we have.
+/// Computes a mirrored partition's lag in time: how long ago the source last reported an end offset that we have
+/// reached.
 struct Lag {
     complete_at: Instant,
-    /// The lag that a new leader has found at that time.
+    /// The lag in ms that a new leader found in the log, as of `complete_at`.
     earlier_ms: Option<i64>,
-    /// The ends that we lack, each with the time of its last report.
+    /// The source's end offsets that we have not reached, each with the time of its last report.
     ends: VecDeque<(i64, Instant)>,
 }
 

@@ -12,12 +12,12 @@ use crate::base::memory::max_cache_bytes;
 use crate::base::page::Page;
 use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 
-/// The key of an entry is the address of its definition, which the entry keeps alive. So an id that gets another schema by a
-/// forced import never finds the old one.
+/// A cache of parsed schemas. The key is the address of the definition, which the entry keeps alive. So an id that gets
+/// another schema by a forced import never finds the old one.
 #[derive(Default)]
 pub struct SchemaCache(Mutex<Generations>);
 
-/// Once `recent` has half of the bytes, it replaces `earlier`.
+/// The two generations of the schema cache. Once `recent` has half of the bytes, it replaces `earlier`.
 #[derive(Default)]
 struct Generations {
     recent: HashMap<usize, Entry>,

@@ -1,4 +1,4 @@
-//! The parsed schemas of a node, and its threads and turns for work on schemas.
+//! The parsed schemas of a node, and its threads and locks for work on schemas.
 
 pub mod cache;
 pub mod sources;
@@ -16,9 +16,10 @@ use crate::base::heavy_tasks::HeavyTasks;
 /// What all users of schemas on a node share.
 pub struct Schemas {
     pub cache: SchemaCache,
-    /// Producers have other threads, so that they never wait behind a long comparison.
+    /// The threads that parse and compare schemas. Producers have other threads, so that they never wait behind a long
+    /// comparison.
     pub parsing: HeavyTasks,
-    /// Changes of one subject take turns, because all but one would have to start again.
+    /// One lock per subject. Concurrent changes of a subject would conflict, and all but one would have to start again.
     turns: parking_lot::Mutex<HashMap<SubjectName, Weak<Mutex<()>>>>,
 }
 

@@ -8,8 +8,8 @@ use highwater_schema::limits::{NESTING, SOURCES};
 
 use super::invalid_schema;
 
-/// Returns each name once, after those that its schema references. If a name leads to several versions of a subject, the first
-/// counts, as in Java's client and in ours.
+/// Returns the schemas that these references lead to, each name once, and after the schemas that it references. If a
+/// name leads to several versions of a subject, the first counts, as in Java's client and in ours.
 pub fn collect<'a>(registry: &'a Registry, references: &'a [Reference]) -> Result<Vec<Source<'a>>, RegistryError> {
     let mut walk = Walk { registry, versions_may_differ: true, seen: HashMap::new(), sources: Vec::new() };
     walk.visit(references, 1).map(|()| walk.sources)

@@ -44,7 +44,7 @@ pub(super) enum CacheLookup {
     Failed(BucketError),
 }
 
-/// What a read ahead finds.
+/// The state of a block in the cache, as a read-ahead sees it.
 pub(super) enum Presence<'a> {
     Ready(&'a Content),
     /// A download is on its way, or has failed.
@@ -60,16 +60,16 @@ pub(super) struct Cache {
 }
 
 struct BlockEntry {
-    /// The reader whose share it counts against.
+    /// The reader whose fair share of the cache this entry counts against.
     owner: Party,
     state: DownloadState,
-    /// When a reader last asked for it, or it arrived.
+    /// When a reader last asked for the entry, or its download completed.
     touched: Instant,
-    /// When the first of the downloads began that have not succeeded.
+    /// When the current series of unsuccessful downloads began.
     tried_since: Option<Instant>,
-    /// Why the last of them has failed.
+    /// Why the last download failed.
     failure: Option<BucketError>,
-    /// It was downloaded before anybody asked for it.
+    /// Whether the block was read ahead, before any reader asked for it.
     is_ahead: bool,
 }
 
@@ -96,7 +96,8 @@ impl Cache {
         }
     }
 
-    /// Looks for a reader, which keeps the entry in the cache. A failure counts until another download has succeeded.
+    /// Looks up an entry for a reader, and marks it as used. A failure is returned until another download has
+    /// succeeded.
     pub(super) fn look_up(&mut self, key: &BlockKey, now: Instant) -> CacheLookup {
         let Some(entry) = self.entries.get_mut(key) else { return CacheLookup::Pending };
         entry.touched = now;
@@ -127,7 +128,7 @@ impl Cache {
         }
     }
 
-    /// Notes that a download is about to wait for its turn.
+    /// Records that a download is about to be queued.
     pub(super) fn request(&mut self, key: BlockKey, owner: Party, is_ahead: bool, now: Instant) {
         let (tried_since, failure) = match self.entries.remove(&key) {
             Some(earlier) => (earlier.tried_since, earlier.failure),
@@ -188,7 +189,8 @@ impl Cache {
         self.entries.remove(&key).is_some()
     }
 
-    /// Removes the least used of the blocks that may go, for a download of this size. Returns whether it was unread.
+    /// Evicts the least recently used of the evictable blocks, for a download of this size. Returns whether that block
+    /// was still unread.
     pub(super) fn evict(&mut self, memory: &Pool, bytes: usize, now: Instant) -> Option<bool> {
         let candidates = self.entries.iter().filter(|(_, entry)| entry.may_go(memory, bytes, now));
         let (&key, _) = candidates.min_by_key(|(_, entry)| entry.touched)?;
@@ -211,7 +213,7 @@ impl Cache {
 }
 
 impl BlockEntry {
-    /// Whether it is a block that its readers have left, or that is beyond their share.
+    /// Whether the entry can be evicted: it is a block that its readers have left, or that exceeds their fair share.
     fn may_go(&self, memory: &Pool, wanted_bytes: usize, now: Instant) -> bool {
         let DownloadState::Ready { content: Content::Block(_), since, progress } = self.state else { return false };
 

@@ -29,11 +29,11 @@ pub(super) struct ObjectPart<'a> {
     pub(super) block: Option<&'a BlockInfo>,
 }
 
-/// What is in use.
+/// The memory and the download slots that reads from the bucket use.
 pub(super) struct DownloadUsage {
     pub(super) bytes: Arc<Pool>,
     pub(super) downloads: Arc<Pool>,
-    /// The room for copies in responses, in bytes.
+    /// The memory for copies of parts of blocks in responses.
     copies: Arc<Pool>,
     /// Is sent whenever a download ends or memory is freed.
     pub(super) changed: watch::Sender<()>,
@@ -48,7 +48,7 @@ struct Download {
     crc: u32,
 }
 
-/// Bytes of a block. Dropping the last reference to them frees their room.
+/// Bytes of a block. Dropping the last reference to them frees their memory in the cache.
 struct CountedBytes {
     bytes: Bytes,
     room: Permit,
@@ -89,7 +89,7 @@ impl DownloadUsage {
         })
     }
 
-    /// Copies a part of a block, if there is room for that.
+    /// Copies a part of a block, if the memory for such copies allows that.
     pub(super) fn copy(&self, party: Party, bytes: &[u8]) -> Option<Bytes> {
         let room = self.copies.try_take(party, bytes.len())?;
         Some(Bytes::from_owner(CopiedBytes { bytes: bytes.to_vec(), _room: room }))
@@ -113,7 +113,8 @@ impl ObjectPart<'_> {
 }
 
 impl Download {
-    /// Trailers are small, and limited by their number.
+    /// Returns the bytes that this download counts in the cache: 0 for a trailer, since those are small and limited by
+    /// number.
     fn room(&self) -> usize {
         self.block.map_or(0, |_| ((self.range.end - self.range.start) as usize).max(REMOTE_SMALLEST_BLOCK))
     }
@@ -128,7 +129,7 @@ impl Download {
 }
 
 impl RemoteReads {
-    /// Starts a download that the cache has been told of. It waits for its turn.
+    /// Starts a download that the cache has registered. It waits for memory and a download slot.
     pub(super) fn download(self: &Arc<Self>, part: ObjectPart<'_>) {
         let reads = Arc::clone(self);
         let download = part.download();
@@ -147,7 +148,7 @@ impl RemoteReads {
         });
     }
 
-    /// Starts a download that nobody waits for, if there is room now and no other one waits.
+    /// Starts a read-ahead download, if memory is free now and no other download waits.
     pub(super) fn download_ahead(self: &Arc<Self>, part: ObjectPart<'_>) {
         if self.usage.bytes.has_waiters() || self.usage.downloads.has_waiters() {
             return;
@@ -165,7 +166,8 @@ impl RemoteReads {
         }
     }
 
-    /// Finished blocks only serve a second reader, and the allocator keeps freed ones for a while.
+    /// Evicts blocks that were read to their end while the cache is more than half full. They only serve a second
+    /// reader, and the allocator keeps freed memory for a while.
     fn evict_spare(&self) {
         let mut cache = self.cache.lock();
         while self.usage.bytes.used() > self.usage.bytes.capacity() / 2 && cache.evict_finished() {}

@@ -37,7 +37,7 @@ pub struct RemoteReads {
     config: Mutex<RemoteConfig>,
     cache: Mutex<Cache>,
     usage: Arc<DownloadUsage>,
-    /// One of the downloads that wait for memory evicts blocks for all of them.
+    /// Held by the one waiting download that evicts blocks for all of them.
     evicting: tokio::sync::Mutex<()>,
     counts: Mutex<RemoteCounts>,
     logged_at: Mutex<Option<Instant>>,
@@ -49,7 +49,7 @@ pub struct RemoteCounts {
     pub cache_bytes: usize,
     pub downloads: u64,
     pub downloaded_bytes: u64,
-    /// Blocks that had to go before anybody had read them.
+    /// Blocks that were evicted before any reader had read them.
     pub evicted_unread: u64,
     /// Reads that were answered with an error.
     pub failed_reads: u64,
@@ -61,14 +61,14 @@ pub struct RemoteSlice {
     pub(crate) batches: BlockSlice,
     /// The block that holds the batches, if they include its last batch.
     finishes: Option<BlockKey>,
-    /// The size of their block.
+    /// The size of the block that holds the batches.
     block_bytes: u64,
     party: Party,
 }
 
 /// Why a read has no result.
 pub enum Unread {
-    /// Try again after this.
+    /// The block is not in memory yet. Retry when the signal fires.
     Later(DownloadSignal),
     /// The bucket cannot deliver the records.
     BucketFailed,
@@ -81,16 +81,16 @@ impl From<ErrorCode> for Unread {
     }
 }
 
-/// The next moment at which a read may get further.
+/// Signals that a download has ended or memory was freed, so that a read from the bucket may succeed.
 pub struct DownloadSignal(watch::Receiver<()>);
 
 impl DownloadSignal {
-    /// Take it before looking, so that no change is missed.
+    /// Subscribes to the changes of downloads. Call it before the cache lookup, so that no change is missed.
     fn of(usage: &DownloadUsage) -> Self {
         Self(usage.changed.subscribe())
     }
 
-    /// Completes after a short time at the latest, because time alone ends pauses and frees blocks.
+    /// Waits for a change, but only for a short time, because backoffs end and blocks expire without a signal.
     pub async fn wait(mut self) {
         drop(tokio::time::timeout(REMOTE_CHECK, self.0.changed()).await);
     }
@@ -154,7 +154,7 @@ impl RemoteReads {
         Ok(Some(RemoteSlice { batches, finishes, party, block_bytes: info.range().end - info.range().start }))
     }
 
-    /// Hands out batches. Their block may go once they are its last ones.
+    /// Returns the batches. If they are the last of their block, that block may be evicted.
     pub(super) fn deliver(&self, mut slice: RemoteSlice) -> BlockSlice {
         // A slow client would hold the whole block, and a few of them the whole cache.
         if slice.batches.bytes.len() as u64 <= slice.block_bytes / 2
@@ -257,7 +257,8 @@ impl RemoteReads {
     }
 }
 
-/// Repeats a read until it has a result. That takes as long as the bucket may, and as the downloads before it.
+/// Retries a read from the bucket until it has a result. That can take the bucket's whole timeout, plus the wait for
+/// earlier downloads.
 pub(crate) async fn retry_until_read<T>(mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, ErrorCode> {
     loop {
         match read() {

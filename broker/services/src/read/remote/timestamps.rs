@@ -41,7 +41,7 @@ impl RemoteReads {
         Ok(None)
     }
 
-    /// Returns the highest timestamp in the same objects.
+    /// Returns the highest timestamp in the bucket's objects that have some of the offsets.
     pub(in crate::read) async fn max_timestamp(
         self: &Arc<Self>,
         party: Party,

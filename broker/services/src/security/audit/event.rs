@@ -15,7 +15,7 @@ pub enum EventKind {
     WouldDeny,
     Change,
     Access,
-    /// Events that found no room in the queue.
+    /// Events that were dropped because the queue was full.
     Lost,
 }
 
@@ -55,7 +55,7 @@ impl AuditEvent {
         }
     }
 
-    /// Adds how it ended: `ok`, or why it failed.
+    /// Adds the outcome: `ok`, or why the action failed.
     pub fn with_outcome(mut self, failure: Option<impl Display>) -> Self {
         self.is_rejected = failure.is_some();
         match failure {
@@ -64,7 +64,7 @@ impl AuditEvent {
         }
     }
 
-    /// Whether an operator should look at it.
+    /// Whether an operator should look at the event: a denial, a rejected login, or lost events.
     pub(super) fn is_failure(&self) -> bool {
         match self.kind {
             EventKind::Denied | EventKind::WouldDeny | EventKind::Lost => true,
@@ -74,7 +74,7 @@ impl AuditEvent {
         }
     }
 
-    /// Whether it is a change that was made, or whose outcome is unknown.
+    /// Whether the event is a change that was made, or whose outcome is unknown.
     pub(super) fn may_have_changed(&self) -> bool {
         self.kind == EventKind::Change && !self.is_rejected
     }

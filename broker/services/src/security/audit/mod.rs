@@ -37,7 +37,7 @@ pub struct Audit {
 struct AuditLine {
     time: Timestamp,
     event: AuditEvent,
-    /// How many equal events it stands for.
+    /// How many equal events the line stands for.
     count: u64,
 }
 
@@ -47,7 +47,7 @@ struct AuditQueue {
     queue: Vec<AuditLine>,
     /// Events that were written less than a minute ago, and how often each has come again.
     recent: HashMap<AuditEvent, Repeated>,
-    /// Events that found no room.
+    /// The number of events that were dropped because the queue was full.
     lost: u64,
     is_stopping: bool,
 }

@@ -9,7 +9,7 @@ use super::AuditLine;
 use crate::config::AuditOutput;
 use crate::security::limits::AUDIT_LINES_PER_WRITE;
 
-/// The owner writes, the group reads.
+/// The mode of the audit log's file: the owner writes, the group reads.
 const MODE: u32 = 0o640;
 
 pub(super) struct Output {

@@ -7,7 +7,8 @@ use highwater_protocol::api::ApiKey;
 
 use super::{Audit, AuditEvent, EventKind};
 
-/// Changes that were asked for. They are written when this is dropped, because the controller also makes those of a cancelled task.
+/// Audit events for requested changes. They are written on drop, because the controller also makes the changes of a
+/// cancelled task.
 pub struct OwnChanges<'a> {
     audit: &'a Audit,
     event: AuditEvent,
@@ -16,7 +17,8 @@ pub struct OwnChanges<'a> {
 }
 
 impl<'a> OwnChanges<'a> {
-    /// `key` is the request that has started the work. Its own line names the user.
+    /// Prepares the audit events of these changes. `key` is the request that started the work, whose own line names the
+    /// user.
     pub fn new(audit: &'a Audit, client: &str, key: ApiKey, changes: Vec<Summary>) -> Self {
         let event = AuditEvent::new(EventKind::Change).with("principal", NODE_PRINCIPAL).with("address", "127.0.0.1");
         Self { audit, event: event.with("client", client).with("key", key.name()), changes, is_confirmed: false }

@@ -7,7 +7,7 @@ use crate::base::clocks::Clocks;
 use crate::config::TokenSettings;
 
 impl TokenChecker {
-    /// Like [`Self::check`], but the token has to be for this client. Only a renewed one needs no nonce.
+    /// Checks an ID token, which has to be for this OIDC client. Only a renewed one needs no nonce.
     pub async fn check_id_token(
         &self,
         token: &str,
@@ -33,7 +33,8 @@ impl TokenChecker {
 }
 
 impl TokenSettings {
-    /// At some providers, people can give themselves the address of another user.
+    /// Rejects a token that names its user by an unverified email address. At some providers, people can give
+    /// themselves the address of another user.
     pub fn check_email(&self, claims: &Claims) -> Result<(), String> {
         // Some providers send the flag as text.
         let is_unverified = claims.get("email_verified").is_some_and(|flag| flag == false || flag == "false");

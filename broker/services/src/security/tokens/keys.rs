@@ -19,14 +19,15 @@ pub(super) struct KeyStore {
     keys: Mutex<Arc<KeySet>>,
     /// Shortest time between two readings because of tokens.
     interval: Duration,
-    /// None of the keys has signed a token.
+    /// Requests a refetch of the keys, because none of them has signed a token.
     read_request: Notify,
-    /// When the last finished reading began.
+    /// When the last completed fetch of the keys began.
     last: watch::Sender<Option<Instant>>,
 }
 
 impl KeyStore {
-    /// Reads a file at once: it has to be there. An identity provider may start later than this node.
+    /// Creates the store. A key file is read at once and has to exist, while an identity provider may start later than
+    /// this node.
     pub(super) fn open(settings: &TokenSettings, interval: Duration) -> Result<Self, String> {
         let keys = match &settings.keys {
             KeySource::File(path) => source::read_file(path).and_then(|text| KeySet::parse(&text)),

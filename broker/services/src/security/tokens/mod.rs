@@ -21,11 +21,11 @@ use crate::base::clocks::Clocks;
 use crate::config::{KafkaListener, TokenSettings};
 use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};
 
-/// What a good token says.
+/// The user and the remaining lifetime of a valid token.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Token {
     pub user: String,
-    /// How long it is still good.
+    /// How long the token is still valid.
     pub lifetime: Duration,
 }
 
@@ -66,7 +66,8 @@ impl TokenChecker {
 }
 
 impl TokenSettings {
-    /// While clocks disagree, a token expires by the latest one, but does not begin earlier because of it.
+    /// Checks the claims at the current time. While the nodes' clocks disagree, the latest one decides about expiry,
+    /// but does not make a token valid earlier.
     fn check_now(&self, claims: &Claims, clocks: &Clocks) -> Result<Token, String> {
         let clock = clocks.read();
         if clock.dispute_ms > 0 {

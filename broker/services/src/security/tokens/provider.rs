@@ -22,7 +22,7 @@ use crate::security::limits::{DISCOVERY_RETRY, DISCOVERY_TIME, USER_INFO_TIME, U
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TokenHolder {
     pub groups: TokenGroups,
-    /// Only for display.
+    /// The user's display name. It decides nothing.
     pub name: Option<String>,
 }
 
@@ -30,22 +30,24 @@ pub struct TokenHolder {
 #[derive(Clone, Copy)]
 pub enum AccessToken<'a> {
     None,
-    /// The provider has issued it together with the checked token.
+    /// An access token that the provider issued together with the checked token.
     OfSameLogin(&'a str),
-    /// A client says so.
+    /// An access token that a client has supplied, and that may belong to another login.
     OfClient(&'a str),
 }
 
-/// The way to the provider.
+/// A client for the identity provider, with caches of its answers.
 pub struct IdentityProvider {
     proxy: Proxy,
-    /// Strangers begin logins, so they must not cause a request each.
+    /// The cached OIDC discovery document. Anyone can begin a login, which must not cause a request to the provider
+    /// each time.
     discovery: tokio::sync::Mutex<Option<Discovery>>,
-    /// A command opens several connections. This has their holders by a digest of the tokens, and until when each counts.
+    /// Cached token holders with their expiry, by a digest of the tokens. A command opens several connections with the
+    /// same token.
     holders: Mutex<HashMap<Vec<u8>, (TokenHolder, Instant)>>,
 }
 
-/// The last answer of the provider about itself.
+/// The last OIDC discovery result of the identity provider.
 struct Discovery {
     provider: Result<Arc<Provider>, String>,
     ends: Instant,

@@ -29,7 +29,7 @@ impl AvroSchema {
     }
 }
 
-/// In its methods, `target` is the reader's type for a value, if it has one.
+/// Decodes Avro into values for a Rust type. In its methods, `target` is the reader's type for a value, if it has one.
 struct AvroDatums<'a, 'out> {
     decoder: Decoder<'a, 'out, true>,
     reader: &'a AvroSchema,
@@ -189,7 +189,7 @@ impl<'a> AvroDatums<'a, '_> {
     }
 }
 
-/// Why a type of the reader can take a written one. The best reason comes first.
+/// How a type of the reader's schema matches a written one. The best match comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness {
     FullName,

@@ -15,10 +15,10 @@ use crate::{Policy, Problem, Role, SchemaError, Steps, limits};
 
 type Problems = Result<Vec<Problem>, SchemaError>;
 
-/// Which exceptions hold.
+/// Which incompatible changes a comparison tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Mode {
-    /// None. For conditions, where accepting more can mean rejecting more.
+    /// Tolerates nothing. This is for conditions, where accepting more can mean rejecting more.
     Exact,
     /// A property with a default may become required.
     Strict,
@@ -39,7 +39,7 @@ struct Comparison<'a, 's> {
     words: Words,
     steps: &'s mut Steps,
     same: Same<'a>,
-    /// A claim has no problems while it is being proved, which ends the recursion of types.
+    /// The problems found for each claim. A claim has none while it is being proved, which ends the recursion of types.
     verdicts: HashMap<Claim<'a>, Vec<Problem>>,
     /// The claims that hold so far, oldest first. Each may rest on earlier ones that are still being proved.
     assumed: Vec<Claim<'a>>,
@@ -265,7 +265,7 @@ fn follows_without_schemas(writer: &Writer<'_>, kind: &Kind) -> bool {
     }
 }
 
-/// Both limits are on the same side.
+/// Whether the writer's limit `own` implies the reader's `limit`. Both are lower limits, or both upper ones.
 fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
     if limit.allows(&own.number) {
         return true;

@@ -32,7 +32,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(problems)
     }
 
-    /// `rule` is the reader's `properties` with its siblings, or its `unevaluatedProperties`.
+    /// Checks the writer's properties against `rule`: the reader's `properties` with its siblings, or its
+    /// `unevaluatedProperties`.
     pub(super) fn properties(
         &mut self,
         writer: &Writer<'a>,
@@ -138,7 +139,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(false)
     }
 
-    /// `rule` is the reader's `items` with its siblings, or its `unevaluatedItems`.
+    /// Checks the writer's array items against `rule`: the reader's `items` with its siblings, or its
+    /// `unevaluatedItems`.
     pub(super) fn items(&mut self, writer: &Writer<'a>, reader: Subschema<'a>, rule: &'a Rule, mode: Mode) -> Problems {
         let both = writer.and(&[reader], self.steps)?;
         let tuples = both.rules().filter(|(_, rule)| rule.kind == Kind::Items);
@@ -198,7 +200,7 @@ fn has_default(schemas: &Writer<'_>, name: &str) -> bool {
     schemas.rules().any(|(schema, rule)| rule.property(name).is_some_and(|id| schema.has_default_at(id)))
 }
 
-/// All that may apply to a property if a pattern of the rule cannot be matched.
+/// Returns all schemas of a rule that may apply to a property, for when one of its patterns cannot be matched.
 fn unknown_match(rule: &Rule, part: Part<'_>) -> Vec<Id> {
     let named = if let Part::Property(name) = part { rule.property(name) } else { None };
     rule.patterns().map(|(_, id)| id).chain([named.unwrap_or(rule.rest())]).collect()

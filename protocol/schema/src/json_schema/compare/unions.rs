@@ -27,7 +27,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(Vec::new())
     }
 
-    /// A union of the reader. Each of the writer's types may take another branch.
+    /// Checks the writer against an `anyOf` or `oneOf` of the reader. Each of the writer's types may take another
+    /// branch.
     pub(super) fn union(&mut self, writer: &Writer<'a>, reader: Subschema<'a>, rule: &'a Rule, mode: Mode) -> Problems {
         if self.has_same_union(writer, reader, rule)? {
             return Ok(Vec::new());

@@ -12,7 +12,7 @@ const TYPES: [&str; 7] = ["object", "array", "string", "number", "integer", "boo
 
 struct Generator {
     random: Random,
-    /// Draws so far, and the one whose result is changed. Two generators that differ only in that make similar schemas.
+    /// The number of random draws so far. Two generators that differ in only one draw make similar schemas.
     draws: u64,
     changed_draw: u64,
 }

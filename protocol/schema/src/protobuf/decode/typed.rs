@@ -136,7 +136,7 @@ impl<'a> ProtobufDatums<'a> {
         Ok(Datum::Map(pairs))
     }
 
-    /// Empty bytes stand for the default of any type.
+    /// Reads one value of a field. Empty bytes stand for the default of any type.
     fn value(&mut self, field: &FieldType, value: Wire<'a>) -> Result<Datum<'a>, Fault> {
         self.budget.add(0)?;
         let bits = bits(value);

@@ -63,7 +63,8 @@ fn fields_may_come_and_go_and_change_their_names() {
     check(&old, &new, &[], "", &new);
 }
 
-/// This passed at every level, since proto3 has no word for a single field. Python then read `[42]` as 0.
+/// A single number in place of a list passed at every compatibility level, since proto3 has no label for a single
+/// field. Python then read `[42]` as 0.
 #[test]
 fn a_single_number_does_not_read_a_list() {
     let [single, list] = ["message A { int32 a = 1; }", "message A { repeated int32 a = 1; }"].map(proto3);

@@ -18,7 +18,7 @@ fn descriptor(text: &str) -> File {
     File::decode(BASE64.decode(print(text, Form::Serialized)).unwrap().as_slice()).unwrap()
 }
 
-/// This text decides ids: if it changes, registered schemas are no longer found.
+/// The stored text decides schema ids: if it changes, registered schemas are no longer found.
 #[test]
 fn the_stored_text_stays_as_it_is() {
     let schema = parse_with(PROTO2, &OPTIONS).unwrap();

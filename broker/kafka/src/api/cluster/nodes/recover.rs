@@ -126,7 +126,7 @@ async fn wait_for_leaders(
     }
 }
 
-/// Returns the partition and its replica on the node, if the operation is the way out of the state that they are in.
+/// Returns the partition and its replica on the node, if the operation is the right remedy for their state.
 fn check(
     shell: &Shell,
     image: &Image,

@@ -18,7 +18,8 @@ use highwater_storage::reader::Isolation;
 
 use crate::api::records::batch::INFLATED_HERE;
 
-/// Key and value of a bridge that has no record to repeat. Deserializers of text, numbers and JSON all accept it.
+/// Key and value of the dummy record that leads an old client past compacted offsets. Deserializers of text, numbers
+/// and JSON all accept it.
 const PLACEHOLDER: &str = "0";
 
 /// The kind of batch that covers offsets without records.
@@ -32,15 +33,15 @@ pub(super) enum Cover {
     EmptyBatch,
 }
 
-/// Offsets that a consumer has to pass.
+/// Offsets whose records compaction has removed, and that a consumer has to skip.
 pub(super) struct Gap {
     offsets: Range<Offset>,
-    /// The epoch of the last of them.
+    /// The leader epoch of the gap's last offset.
     epoch: LeaderEpoch,
 }
 
 impl Gap {
-    /// Returns `None` if there are no such offsets in the partition.
+    /// Returns the gap for a range of offsets, or `None` if the range is empty or not in the partition.
     pub(super) fn of(partition: &Arc<dyn Partition>, offsets: Range<Offset>) -> Option<Self> {
         if offsets.is_empty() {
             return None;
@@ -49,14 +50,14 @@ impl Gap {
         Some(Self { offsets, epoch })
     }
 
-    /// Returns an empty batch at the last offset.
+    /// Returns an empty batch at the gap's last offset.
     pub(super) fn empty_batch(&self) -> Bytes {
         let mut batch = BatchBuilder::empty(1);
         stamp(&mut batch, Offset(self.offsets.end.0 - 1), self.epoch);
         batch.freeze()
     }
 
-    /// Returns a marker at the last offset.
+    /// Returns a commit marker at the gap's last offset.
     pub(super) fn marker(&self) -> Bytes {
         let mut batch =
             BatchBuilder::marker(-1, -1, Marker::Commit, -1, -1).expect("an uncompressed batch can be built");
@@ -80,13 +81,14 @@ impl Gap {
         changed.freeze()
     }
 
-    /// Returns a bridge that repeats the last record of a batch before the gap.
+    /// Returns a batch that spans the gap for older clients, and repeats the last record of `batch`.
     pub(super) fn bridge_after(&self, mut batch: Bytes) -> Bytes {
         let record = Batch::split_off(&mut batch).ok().and_then(|batch| last_record(&batch));
         self.bridge(record)
     }
 
-    /// Returns a bridge. It repeats a record of the log if it can, because kafka-python 2.0 deserializes what it drops.
+    /// Returns a batch that spans the gap, with one record that older clients drop. It repeats a record of the log if
+    /// it can, because kafka-python 2.0 deserializes what it drops.
     pub(super) fn bridge(&self, record: Option<Record>) -> Bytes {
         let record = record.unwrap_or_else(|| Record::new(Some(PLACEHOLDER), Some(PLACEHOLDER), 0));
         // kafka-go continues after the last offset of a batch only if that is not compressed.

@@ -19,7 +19,7 @@ pub(super) struct ReadableView {
     pub(super) view: View,
     /// The leader's epoch.
     pub(super) epoch: LeaderEpoch,
-    /// Whether this node leads it.
+    /// Whether this node leads the partition.
     pub(super) is_led: bool,
 }
 

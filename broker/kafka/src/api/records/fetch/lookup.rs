@@ -26,7 +26,8 @@ use crate::api::request::rights::Rights;
 pub(super) enum Ending {
     /// The last batches are sent, followed by a marker.
     Marker(Gap),
-    /// The last batches lie before the requested offset, and only supply their last record for a bridge.
+    /// The last batches lie before the requested offset. They only supply a record for the batch that leads an old
+    /// client past the gap.
     Bridge(Gap),
 }
 

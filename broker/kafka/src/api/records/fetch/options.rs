@@ -27,7 +27,7 @@ pub(super) struct FetchOptions {
     pub(super) is_follower: bool,
     /// The consumer's rack, if it may read from followers. Empty if it names none.
     pub(super) rack: Option<String>,
-    /// What leads the client past offsets without records.
+    /// The kind of batch that leads this client past offsets whose records compaction has removed.
     pub(super) cover: Cover,
     pub(super) has_session: bool,
 }
@@ -57,7 +57,8 @@ impl FetchOptions {
         }
     }
 
-    /// See [`read::fetched::Basis::is_plain`].
+    /// Whether the request names no rack, and does not claim to be from a follower; see
+    /// [`read::fetched::Basis::is_plain`].
     pub(super) fn is_plain(&self) -> bool {
         !self.is_follower && self.rack.as_deref().is_none_or(str::is_empty)
     }

@@ -1,4 +1,4 @@
-//! Reads the due partitions of a fetch once, and turns the result into the parts of a response.
+//! Reads the partitions of a fetch that may have changed, and turns the result into the parts of a response.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,18 +56,19 @@ impl PartitionSlice {
 /// Result of reading one partition.
 struct PartitionResult {
     slot: usize,
-    /// Its part of the response, still without the records.
+    /// The partition's part of the response, still without the records.
     data: PartitionData,
     slice: Option<PartitionSlice>,
 }
 
-/// Result of reading the due partitions once.
+/// The result of one pass over those partitions of a fetch that may have changed.
 #[derive(Default)]
 pub(super) struct FetchResult {
-    /// The results of the partitions that were read and do not rest until their replica reports a change.
+    /// The results of the partitions that were read, except those that are now idle until their replica reports a
+    /// change.
     partitions: Vec<PartitionResult>,
     pub(super) bytes: usize,
-    /// The part of `bytes` that is read only for bridges.
+    /// The part of `bytes` that is read only to build the batches that lead old clients past compacted offsets.
     bridge_bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
@@ -79,7 +80,8 @@ pub(super) struct FetchResult {
     pub(super) out_of_range: Vec<Arc<dyn Partition>>,
     /// Set if a partition waits for the bucket.
     pub(super) download: Option<DownloadSignal>,
-    /// Set if there is no memory to wait for records. The response waits instead.
+    /// When to send the response, if the fetch has no memory to wait for records. The delay keeps the consumer from
+    /// spinning.
     pub(super) answer_at: Option<Instant>,
 }
 
@@ -263,8 +265,8 @@ impl FetchResult {
     }
 }
 
-/// Whether only a change that the replica reports can give a partition another result. Whether a follower may serve, or is
-/// preferred, also depends on other nodes.
+/// Whether a partition can be skipped until its replica reports a change. It cannot if the result also depends on other
+/// nodes, as for reads from followers.
 fn may_rest(
     partition: &dyn Partition,
     request: &PartitionRequest,
@@ -283,7 +285,7 @@ fn may_rest(
         && partition.acknowledged_end().0 <= data.high_watermark
 }
 
-/// An error response contains no offsets, so that no consumer uses them.
+/// Returns a partition's error response. It contains no offsets, so that no consumer uses them.
 fn error_data(partition_index: i32, code: ErrorCode) -> PartitionData {
     PartitionData { error_code: code.number(), ..empty_data(partition_index, Isolation::ReadUncommitted) }
 }
