@@ -139,14 +139,14 @@ fn split_protocol(text: &str) -> Result<(Option<Protocol>, &str)> {
     }
 }
 
-fn address(text: &str, place: &str) -> Result<String> {
-    let place = place.trim_end_matches('/');
-    if place.parse::<Ipv6Addr>().is_ok() {
-        return Ok(format!("[{place}]:{PORT}"));
+fn address(text: &str, authority: &str) -> Result<String> {
+    let authority = authority.trim_end_matches('/');
+    if authority.parse::<Ipv6Addr>().is_ok() {
+        return Ok(format!("[{authority}]:{PORT}"));
     }
-    let (host, port) = match place.rsplit_once(':') {
-        Some((host, port)) if !place.ends_with(']') => (host, port.parse().ok().filter(|port| *port > 0)),
-        _ => (place, Some(PORT)),
+    let (host, port) = match authority.rsplit_once(':') {
+        Some((host, port)) if !authority.ends_with(']') => (host, port.parse().ok().filter(|port| *port > 0)),
+        _ => (authority, Some(PORT)),
     };
     match port {
         Some(port) if !host.is_empty() => Ok(format!("{host}:{port}")),

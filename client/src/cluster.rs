@@ -557,8 +557,8 @@ impl Client {
             return vec![home];
         }
         let mut brokers: Vec<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
-        let turn = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
-        brokers.rotate_left(turn);
+        let rotation = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
+        brokers.rotate_left(rotation);
         let silent = self.shared.silent.lock();
         let now = Instant::now();
         brokers.sort_by_key(|broker| silent.get(broker).is_some_and(|until| now < *until));

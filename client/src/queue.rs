@@ -68,7 +68,7 @@ struct QueueState {
     /// Topics that were looked up lately, and when.
     topics: Mutex<Vec<(Instant, Arc<Topic>)>>,
     /// A counter that rotates which leader is asked first.
-    turn: AtomicUsize,
+    rotation: AtomicUsize,
     lines: Lines,
 }
 
@@ -76,15 +76,15 @@ impl Client {
     /// Returns the queues of a share group. The first receive creates the group.
     pub fn queue(&self, group: &str) -> Queue {
         // Short-lived queues must not all begin with the same leader.
-        let turn = AtomicUsize::new(Uuid::new_v4().as_fields().0 as usize);
-        let shared = QueueState { idle: Mutex::default(), topics: Mutex::default(), turn, lines: Lines::default() };
+        let rotation = AtomicUsize::new(Uuid::new_v4().as_fields().0 as usize);
+        let shared = QueueState { idle: Mutex::default(), topics: Mutex::default(), rotation, lines: Lines::default() };
         Queue { client: self.clone(), group: group.into(), shared: Arc::new(shared) }
     }
 }
 
 impl Queue {
-    fn next_turn(&self) -> usize {
-        self.shared.turn.fetch_add(1, Ordering::Relaxed)
+    fn next_rotation(&self) -> usize {
+        self.shared.rotation.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Returns a connection that no other request uses.

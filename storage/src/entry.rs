@@ -174,8 +174,8 @@ pub fn internal_frame(kind: FrameKind, id: EntryId, next_offset: Offset, payload
     frame.put_u64(id.index.0);
     frame.put_slice(payload);
     let crc = internal_crc(&frame).to_be_bytes();
-    if let Some(place) = frame.get_mut(CRC_AT..CRC_END) {
-        place.copy_from_slice(&crc);
+    if let Some(field) = frame.get_mut(CRC_AT..CRC_END) {
+        field.copy_from_slice(&crc);
     }
     frame.freeze()
 }

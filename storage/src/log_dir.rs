@@ -83,8 +83,8 @@ pub(crate) fn create(
     id: LogId,
     first: &Snapshot,
 ) -> Result<(), StorageError> {
-    let (temporary, files) = write_aside(disk, logs, name, id, first)?;
-    sync_aside(disk, &temporary, &files)?;
+    let (temporary, files) = write_temporary(disk, logs, name, id, first)?;
+    sync_temporary(disk, &temporary, &files)?;
     disk.rename(&temporary, &logs.join(name)).context("rename", &temporary)?;
     sync_new_logs(disk, logs)
         .inspect_err(|_| free_name(disk, logs, name, &temporary))
@@ -98,7 +98,7 @@ fn free_name(disk: &dyn Disk, logs: &Path, name: &str, temporary: &Path) {
 }
 
 /// Makes the files of a new directory and their names durable, before the directory gets its real name.
-fn sync_aside(disk: &dyn Disk, temporary: &Path, files: &[Arc<dyn DiskFile>]) -> Result<(), StorageError> {
+fn sync_temporary(disk: &dyn Disk, temporary: &Path, files: &[Arc<dyn DiskFile>]) -> Result<(), StorageError> {
     for file in files {
         if planted!(RenamedBeforeSync) {
             break;
@@ -129,7 +129,7 @@ pub(crate) struct NewLogDir<'a> {
 /// Creates directories as [`create`] does, many of them with one sync of the file system.
 pub(crate) fn create_all(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Vec<Result<(), StorageError>> {
     if new.len() >= disk.min_files_for_bulk_sync()
-        && let Ok(written) = write_all_aside(disk, logs, new)
+        && let Ok(written) = write_all_temporary(disk, logs, new)
     {
         return rename_all(disk, logs, new, &written);
     }
@@ -159,8 +159,8 @@ fn rename_all(
 }
 
 /// Creates directories under temporary names and makes them durable.
-fn write_all_aside(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Result<Vec<PathBuf>, StorageError> {
-    let write = |log: &NewLogDir<'_>| write_aside(disk, logs, log.name, log.id, log.first);
+fn write_all_temporary(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Result<Vec<PathBuf>, StorageError> {
+    let write = |log: &NewLogDir<'_>| write_temporary(disk, logs, log.name, log.id, log.first);
     let Some((first, others)) = new.split_first() else { return Ok(Vec::new()) };
 
     // This file is open before any other is written, so its sync reports every failed write-back.
@@ -180,7 +180,7 @@ fn write_all_aside(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Resul
 }
 
 /// Creates a log's directory under a temporary name. Nothing is durable yet.
-fn write_aside(
+fn write_temporary(
     disk: &dyn Disk,
     logs: &Path,
     name: &str,
@@ -209,7 +209,7 @@ pub(crate) fn delete(disk: &dyn Disk, logs: &Path, name: &str) -> Result<(), Sto
     if planted!(RemovedInPlace) {
         return remove_tree(disk, &logs.join(name));
     }
-    match rename_aside(disk, logs, name)? {
+    match rename_for_deletion(disk, logs, name)? {
         Some(temporary) => remove_tree(disk, &temporary),
         None => Ok(()),
     }
@@ -218,7 +218,7 @@ pub(crate) fn delete(disk: &dyn Disk, logs: &Path, name: &str) -> Result<(), Sto
 /// Renames a received log to its final name. The old log is durably renamed before, so no directory ever holds files of
 /// both.
 pub(crate) fn rename_received(disk: &dyn Disk, logs: &Path, name: &str) -> Result<(), StorageError> {
-    let before = rename_aside(disk, logs, name)?;
+    let before = rename_for_deletion(disk, logs, name)?;
     let received = received_path(logs, name);
     let dir = logs.join(name);
     disk.rename(&received, &dir).context("rename", &received)?;
@@ -227,7 +227,7 @@ pub(crate) fn rename_received(disk: &dyn Disk, logs: &Path, name: &str) -> Resul
 }
 
 /// Renames a log's directory to its temporary name and returns the new path; `None` if nothing is left of it.
-fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathBuf>, StorageError> {
+fn rename_for_deletion(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathBuf>, StorageError> {
     let dir = logs.join(name);
     let temporary = logs.join(format!("{name}{DELETED}"));
     match disk.rename(&dir, &temporary) {

@@ -180,13 +180,13 @@ impl<T: ?Sized> FileCache<T> {
     /// Returns what a slot holds, and whether this call opened it.
     fn get<E>(&self, slot: &Arc<Slot<T>>, open: impl FnOnce() -> Result<Arc<T>, E>) -> Result<(Arc<T>, bool), E> {
         slot.is_used.store(true, Ordering::Relaxed);
-        let mut place = slot.open.lock();
-        if let Some(open) = place.as_ref() {
+        let mut cached = slot.open.lock();
+        if let Some(open) = cached.as_ref() {
             return Ok((Arc::clone(open), false));
         }
         let opened = open()?;
-        *place = Some(Arc::clone(&opened));
-        drop(place);
+        *cached = Some(Arc::clone(&opened));
+        drop(cached);
         self.add(slot);
         Ok((opened, true))
     }

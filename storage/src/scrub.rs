@@ -52,44 +52,45 @@ pub struct ScrubResult {
 impl Scrub {
     /// Continues the pass for about `budget` bytes. `next_log` returns the first log at or after an id.
     pub(crate) fn advance(&self, mut budget: u64, next_log: impl Fn(LogId) -> Option<LogHandle>) -> ScrubResult {
-        let mut place = self.0.lock();
+        let mut progress = self.0.lock();
         let mut done = ScrubResult::default();
         while done.bytes < budget && done.damaged.is_none() {
-            let Some(log) = next_log(place.log) else {
-                *place = ScrubCursor::default();
+            let Some(log) = next_log(progress.log) else {
+                *progress = ScrubCursor::default();
                 done.is_pass_over = true;
                 break;
             };
-            if log.id() != place.log {
-                *place = ScrubCursor { log: log.id(), ..ScrubCursor::default() };
+            if log.id() != progress.log {
+                *progress = ScrubCursor { log: log.id(), ..ScrubCursor::default() };
             }
-            let Some(listed) = log.sealed_segment(place.segment) else {
-                *place = ScrubCursor { log: LogId(place.log.0 + 1), ..ScrubCursor::default() };
+            let Some(listed) = log.sealed_segment(progress.segment) else {
+                *progress = ScrubCursor { log: LogId(progress.log.0 + 1), ..ScrubCursor::default() };
                 budget = budget.saturating_sub(EMPTY_LOG_COST);
                 continue;
             };
-            let reached = place.inside.take().filter(|(inside, _)| std::ptr::eq(inside.as_ptr(), Arc::as_ptr(&listed)));
+            let reached =
+                progress.inside.take().filter(|(inside, _)| std::ptr::eq(inside.as_ptr(), Arc::as_ptr(&listed)));
             let segment = listed.load();
             let from = reached.map_or(segment.start(), |(_, cursor)| cursor);
-            let behind = ScrubCursor { log: place.log, segment: Offset(segment.base_offset.0 + 1), inside: None };
+            let behind = ScrubCursor { log: progress.log, segment: Offset(segment.base_offset.0 + 1), inside: None };
             match verify(&segment, from, budget - done.bytes) {
                 Ok(Some(reached)) => {
                     done.bytes += reached.position - from.position;
                     let inside = Some((Arc::downgrade(&listed), reached));
-                    *place = ScrubCursor { log: place.log, segment: segment.base_offset, inside };
+                    *progress = ScrubCursor { log: progress.log, segment: segment.base_offset, inside };
                 }
                 Ok(None) => {
                     done.bytes += segment.content.read().end - from.position;
                     budget = budget.saturating_sub(SEGMENT_COST);
-                    *place = behind;
+                    *progress = behind;
                 }
                 // That says nothing about the segment. The next call tries again.
                 Err(error) if error.is_lack_of_resources() => {
-                    place.inside = Some((Arc::downgrade(&listed), from));
+                    progress.inside = Some((Arc::downgrade(&listed), from));
                     break;
                 }
                 Err(error) => {
-                    *place = behind;
+                    *progress = behind;
                     log.poison(&error);
                     done.damaged = Some((log.id(), error));
                 }

@@ -194,7 +194,7 @@ pub struct Store {
     /// Bytes that the journal needs for its next file and that are not free.
     missing_journal_bytes: AtomicU64,
     /// Free space at the time when a spare journal file last did not fit, in spite of the measured free space.
-    no_room_at: AtomicU64,
+    spare_failed_at_free_bytes: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
     /// The queue of background work on the journal's disk. Only used if the journal has a disk of its own.
@@ -264,7 +264,7 @@ impl Store {
             total: AtomicU64::new(u64::MAX),
             journal_free: AtomicU64::new(u64::MAX),
             missing_journal_bytes: AtomicU64::new(0),
-            no_room_at: AtomicU64::new(0),
+            spare_failed_at_free_bytes: AtomicU64::new(0),
             is_busy: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),

@@ -55,9 +55,9 @@ impl Terms {
 
     /// Returns the newest known term up to `epoch`, and the offset at which the next one begins, as KIP-279 requires.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch, end: Offset) -> Option<(LeaderEpoch, Offset)> {
-        let place = self.0.partition_point(|term| term.epoch <= epoch);
-        let known = self.0.get(place.checked_sub(1)?)?;
-        Some((known.epoch, self.0.get(place).map_or(end, |next| next.from_offset)))
+        let next_term = self.0.partition_point(|term| term.epoch <= epoch);
+        let known = self.0.get(next_term.checked_sub(1)?)?;
+        Some((known.epoch, self.0.get(next_term).map_or(end, |next| next.from_offset)))
     }
 
     /// Forgets everything before an entry. Its term begins there from now on.

@@ -54,7 +54,7 @@ struct PartitionFetch {
     position_version: u64,
     /// The position belongs to an earlier topic of the same name.
     is_recreated: bool,
-    last_turn: u64,
+    last_served: u64,
 }
 
 impl PartitionFetch {
@@ -68,7 +68,7 @@ impl PartitionFetch {
             leader_epoch: state.position_epoch,
             position_version: state.position_version,
             is_recreated: !state.topic_id.is_nil() && state.topic_id != id,
-            last_turn: state.last_turn,
+            last_served: state.last_served,
         }
     }
 }
@@ -114,7 +114,7 @@ pub(crate) struct Fetcher {
     /// Reusable buffers for decompressed batches.
     buffers: Buffers,
     /// Counts how often any partition has got records, to order the partitions round-robin.
-    turns: u64,
+    served_count: u64,
 }
 
 impl Fetcher {
@@ -139,7 +139,7 @@ impl Fetcher {
             backoff: Backoff::new(),
             undecoded: VecDeque::new(),
             buffers: Buffers::default(),
-            turns: 0,
+            served_count: 0,
         }
     }
 
@@ -147,7 +147,7 @@ impl Fetcher {
     pub(crate) async fn run(mut self) {
         let mut next_check = Instant::now() + STALL_CHECK;
         loop {
-            while self.room() > 0
+            while self.free_bytes() > 0
                 && let Some(part) = self.undecoded.pop_front()
             {
                 self.buffer_records(part);
@@ -181,7 +181,7 @@ impl Fetcher {
     }
 
     /// Returns the free bytes of the buffer.
-    fn room(&self) -> usize {
+    fn free_bytes(&self) -> usize {
         self.fetch.max_buffered_bytes.saturating_sub(self.shared.buffered.load(Ordering::Acquire))
     }
 
@@ -190,7 +190,7 @@ impl Fetcher {
         let mut next_try = self.buffers.expire(now).unwrap_or(now + Duration::from_secs(3600));
         let mut fetches: BTreeMap<i32, Vec<PartitionFetch>> = BTreeMap::new();
         let mut lookups: BTreeMap<TopicOnBroker, Vec<(PartitionFetch, StartFrom)>> = BTreeMap::new();
-        let is_full = self.room() == 0 || !self.undecoded.is_empty();
+        let is_full = self.free_bytes() == 0 || !self.undecoded.is_empty();
         let mut partitions = self.shared.partitions.lock();
         for (at, state) in partitions.iter_mut().enumerate() {
             if let Some(moment) = state.retry_at.filter(|moment| *moment > now) {
@@ -268,7 +268,7 @@ impl Fetcher {
 
     fn fetch_from(&mut self, leader: i32, mut requested: Vec<PartitionFetch>, fetch: Fetch) {
         // A broker fills its response in this order, and exceeds a limit only for the first partition with records (KIP-74).
-        requested.sort_by_key(|partition| partition.last_turn);
+        requested.sort_by_key(|partition| partition.last_served);
         self.fetching_from.insert(leader);
         let client = self.client.clone();
         let isolation = self.isolation;
@@ -401,8 +401,8 @@ impl Fetcher {
     /// Passes batches to the consumer until the buffer is full, and keeps the others for later.
     fn buffer_records(&mut self, mut part: Undecoded) {
         let set_bytes = part.set.len();
-        let room = self.room();
-        let decoded = decode_records(&mut part, room, self.fetch.max_decompressed_bytes, &mut self.buffers);
+        let free_bytes = self.free_bytes();
+        let decoded = decode_records(&mut part, free_bytes, self.fetch.max_decompressed_bytes, &mut self.buffers);
         let requested = &part.requested;
         let wire_bytes = set_bytes - part.set.len();
         let has_more = !part.set.is_empty();
@@ -413,10 +413,10 @@ impl Fetcher {
                 return;
             }
         };
-        self.turns += 1;
+        self.served_count += 1;
         let is_current = self.finish_fetch(requested, |state| {
             if next > requested.position {
-                state.last_turn = self.turns;
+                state.last_served = self.served_count;
             }
             state.end = Some(part.end);
             state.is_fetching = has_more;

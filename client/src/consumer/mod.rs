@@ -147,7 +147,7 @@ impl Consumer {
         let deadline = now + wait.min(MAX_DURATION);
         let mut records = Vec::new();
         // Not under the time limit, which could end meanwhile although there are records.
-        if self.take_turn_to_yield(now) {
+        if self.take_yield_due(now) {
             self.shared.note_poll(now, false);
             tokio::task::yield_now().await;
         }
@@ -277,7 +277,7 @@ impl Consumer {
         }
         let now = Instant::now();
         // Unlike waking this task directly, `yield_now` lets the runtime look at its timers and sockets first.
-        if may_yield && self.take_turn_to_yield(now) && pin!(tokio::task::yield_now()).poll(context).is_pending() {
+        if may_yield && self.take_yield_due(now) && pin!(tokio::task::yield_now()).poll(context).is_pending() {
             self.shared.note_poll(now, false);
             return Poll::Pending;
         }
@@ -288,7 +288,7 @@ impl Consumer {
     }
 
     /// Returns whether the caller must let other tasks run now.
-    fn take_turn_to_yield(&mut self, now: Instant) -> bool {
+    fn take_yield_due(&mut self, now: Instant) -> bool {
         self.busy_since.take_if(|since| now >= *since + YIELD_INTERVAL).is_some()
     }
 

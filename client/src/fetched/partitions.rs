@@ -57,7 +57,7 @@ pub(crate) struct PartitionState {
     pub(crate) retry_at: Option<Instant>,
     pub(crate) is_fetching: bool,
     /// When the partition last got records, as a logical time. The one that has waited longest comes first in a fetch.
-    pub(crate) last_turn: u64,
+    pub(crate) last_served: u64,
     /// The last reported error, so that a lasting one is reported once.
     pub(crate) reported_error: Option<ErrorCode>,
     /// Since when the partition has been due for a fetch without one succeeding.
@@ -88,7 +88,7 @@ impl PartitionState {
             position_version: 0,
             retry_at: None,
             is_fetching: false,
-            last_turn: 0,
+            last_served: 0,
             reported_error: None,
             waiting_since: None,
             last_error: None,

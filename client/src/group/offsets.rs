@@ -105,19 +105,19 @@ impl Group {
     }
 
     pub(super) async fn commit_within(&self, offsets: Offsets, lenient: bool, within: Duration) -> Result<()> {
-        self.commit_in_turn(self.commit_turn(), offsets, lenient, within).await
+        self.commit_in_order(self.queue_for_commit(), offsets, lenient, within).await
     }
 
     /// Returns the lock for a commit. The order of these calls is the order of the commits, whenever the futures are
     /// polled.
-    fn commit_turn(&self) -> impl Future<Output = OwnedMutexGuard<()>> + Send + use<> {
+    fn queue_for_commit(&self) -> impl Future<Output = OwnedMutexGuard<()>> + Send + use<> {
         // Tokio's cooperative budget could otherwise return `Pending` before the call is in the lock's queue.
-        let mut turn = Box::pin(unconstrained(Arc::clone(&self.commit_lock).lock_owned()));
-        let first_poll = turn.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        let mut lock = Box::pin(unconstrained(Arc::clone(&self.commit_lock).lock_owned()));
+        let first_poll = lock.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         async move {
             match first_poll {
-                Poll::Ready(turn) => turn,
-                Poll::Pending => turn.await,
+                Poll::Ready(lock) => lock,
+                Poll::Pending => lock.await,
             }
         }
     }
@@ -125,20 +125,20 @@ impl Group {
     /// Starts a commit, after all commits that were started before.
     pub(crate) fn start_commit(self: &Arc<Self>, offsets: Offsets) -> JoinHandle<Result<()>> {
         let group = Arc::clone(self);
-        let turn = self.commit_turn();
-        tokio::spawn(async move { group.commit_in_turn(turn, offsets, false, TIMEOUT).await })
+        let lock = self.queue_for_commit();
+        tokio::spawn(async move { group.commit_in_order(lock, offsets, false, TIMEOUT).await })
     }
 
-    async fn commit_in_turn(
+    async fn commit_in_order(
         &self,
-        turn: impl Future<Output = OwnedMutexGuard<()>>,
+        lock: impl Future<Output = OwnedMutexGuard<()>>,
         mut offsets: Offsets,
         lenient: bool,
         within: Duration,
     ) -> Result<()> {
         let deadline = Instant::now() + within;
         let mut backoff = Backoff::new();
-        let Ok(_lock) = tokio::time::timeout_at(deadline, turn).await else {
+        let Ok(_lock) = tokio::time::timeout_at(deadline, lock).await else {
             let group = &self.settings.group;
             let message = format!("committing offsets of group {group}: earlier commits have not finished");
             return Err(Error::new(Kind::TimedOut, message));

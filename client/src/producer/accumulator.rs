@@ -159,11 +159,16 @@ impl ProducerIdentity {
 
 impl Accumulator {
     /// Creates empty queues. Finished batches return their bytes to `buffer_space`.
-    pub(crate) fn new(settings: BatchSettings, room: Arc<Semaphore>, has_hooks: bool) -> Self {
+    pub(crate) fn new(settings: BatchSettings, buffer_space: Arc<Semaphore>, has_hooks: bool) -> Self {
         Self {
             settings,
             queues: Queues::default(),
-            ledger: Ledger { room, finished: has_hooks.then(Vec::new), failures: None, losses: Losses::default() },
+            ledger: Ledger {
+                buffer_space,
+                finished: has_hooks.then(Vec::new),
+                failures: None,
+                losses: Losses::default(),
+            },
             buffers: Buffers::default(),
             next_batch: 0,
             identity: None,

@@ -40,7 +40,7 @@ pub(super) struct Batch {
     /// The size before compression.
     pub(super) bytes: usize,
     /// The part of the producer's buffer that the records occupy.
-    room: usize,
+    buffered_bytes: usize,
     pub(super) sequence: Option<i32>,
     /// The broker may have written the batch in an earlier attempt.
     pub(super) possibly_written: bool,
@@ -56,7 +56,7 @@ pub(super) struct Batch {
 #[derive(Debug)]
 pub(super) struct Ledger {
     /// The free bytes of the producer's buffer.
-    pub(super) room: Arc<Semaphore>,
+    pub(super) buffer_space: Arc<Semaphore>,
     /// Batches that the hooks have not seen yet; `None` without hooks.
     pub(super) finished: Option<Vec<FinishedBatch>>,
     /// The records that fail while the producer closes. `None` until `close_within` asks for them.
@@ -94,7 +94,7 @@ impl Batch {
             contents: Contents::Open(BatchEncoder::new(buffer)),
             records: 0,
             bytes: 0,
-            room: 0,
+            buffered_bytes: 0,
             sequence: None,
             possibly_written: false,
             is_split: false,
@@ -112,11 +112,11 @@ impl Batch {
 
     /// Adds a record that occupies `buffered_bytes` bytes of the producer's buffer.
     #[inline]
-    pub(super) fn push(&mut self, record: &RecordRef<'_>, timestamp: i64, room: usize) -> Delivery {
+    pub(super) fn push(&mut self, record: &RecordRef<'_>, timestamp: i64, buffered_bytes: usize) -> Delivery {
         let encoder = self.encoder();
         encoder.push(record, timestamp);
         self.bytes = encoder.len();
-        self.room += room;
+        self.buffered_bytes += buffered_bytes;
         self.records += 1;
         self.promise.delivery(self.records - 1, timestamp)
     }
@@ -196,9 +196,9 @@ impl Batch {
             });
         }
         self.last_error = error;
-        // The next record may use the memory and the room.
+        // The next record may use the memory and the buffer space.
         self.contents = Contents::Sealed(Bytes::new());
-        ledger.room.add_permits(std::mem::take(&mut self.room));
+        ledger.buffer_space.add_permits(std::mem::take(&mut self.buffered_bytes));
         self.promise.keep(|| result);
         for flushed in self.flushed.drain(..) {
             // The application may have stopped waiting.

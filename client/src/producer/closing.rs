@@ -115,7 +115,7 @@ impl Producer {
 
     /// Stops accepting records and waits until the sender has stopped.
     async fn wait_until_ended(&self) {
-        self.handle.shared.room.close();
+        self.handle.shared.buffer_space.close();
         self.handle.shared.closing.store(true, Ordering::Release);
         let mut ended = self.handle.shared.ended.subscribe();
         self.handle.shared.wake.notify_one();

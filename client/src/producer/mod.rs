@@ -340,11 +340,15 @@ impl ProducerBuilder {
             tracing::warn!("partitioner.rack.aware has no effect; set client.rack");
         }
         self.max_buffered_bytes = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
-        let room = Arc::new(Semaphore::new(self.max_buffered_bytes));
+        let buffer_space = Arc::new(Semaphore::new(self.max_buffered_bytes));
         let has_hooks = !self.client.hooks().is_empty();
         Arc::new(ProducerShared {
-            accumulator: Mutex::new(Accumulator::new(self.batch_settings.clone(), Arc::clone(&room), has_hooks)),
-            room,
+            accumulator: Mutex::new(Accumulator::new(
+                self.batch_settings.clone(),
+                Arc::clone(&buffer_space),
+                has_hooks,
+            )),
+            buffer_space,
             wake: Notify::new(),
             closing: AtomicBool::new(false),
             ended: tokio::sync::watch::Sender::new(false),
@@ -368,7 +372,7 @@ impl ProducerBuilder {
             handle: Arc::new(Handle {
                 client: self.client,
                 shared,
-                room_bytes: self.max_buffered_bytes,
+                max_buffered_bytes: self.max_buffered_bytes,
                 max_record_bytes: self.max_request_bytes,
                 max_block: self.max_block,
                 preferred_rack: if self.is_rack_aware { self.rack } else { None },
@@ -401,7 +405,7 @@ pub struct Producer {
 struct Handle {
     client: Client,
     shared: Arc<ProducerShared>,
-    room_bytes: usize,
+    max_buffered_bytes: usize,
     max_record_bytes: usize,
     max_block: Duration,
     /// The rack whose leaders get the records without a key.
@@ -522,7 +526,7 @@ impl Producer {
 
     fn checked_size(&self, record: &RecordRef<'_>) -> Result<u32> {
         let size = record.size();
-        let limit = self.handle.max_record_bytes.min(self.handle.room_bytes);
+        let limit = self.handle.max_record_bytes.min(self.handle.max_buffered_bytes);
         if size <= limit
             && let Ok(size) = u32::try_from(size)
         {
@@ -547,29 +551,29 @@ impl Producer {
             let error = no_partition(record.topic, usize::try_from(partitions).unwrap_or_default(), partition);
             return Ok(Err(Obstacle::UnknownPartition(error)));
         }
-        match shared.room.try_acquire_many(size) {
-            Ok(room) => self.push(accumulator, record, partitions, now_ms, room).map(Ok),
+        match shared.buffer_space.try_acquire_many(size) {
+            Ok(permit) => self.push(accumulator, record, partitions, now_ms, permit).map(Ok),
             Err(TryAcquireError::NoPermits) => Ok(Err(Obstacle::Full)),
             Err(TryAcquireError::Closed) => Err(closed()),
         }
     }
 
     async fn wait_and_push(&self, record: &RecordRef<'_>) -> Result<Delivery> {
-        let Handle { shared, max_block, room_bytes, .. } = &*self.handle;
+        let Handle { shared, max_block, max_buffered_bytes, .. } = &*self.handle;
         let size = self.checked_size(record)?;
         let partitions = self.wait_for_partitions(record).await?;
         // No record fits until some batches are sent, so do not let them linger.
-        if shared.room.available_permits() < size as usize && shared.accumulator.lock().hurry() {
+        if shared.buffer_space.available_permits() < size as usize && shared.accumulator.lock().hurry() {
             shared.wake.notify_one();
         }
-        match tokio::time::timeout(*max_block, shared.room.acquire_many(size)).await {
-            Ok(Ok(room)) => self.push(shared.accumulator.lock(), record, partitions, now_ms(), room),
+        match tokio::time::timeout(*max_block, shared.buffer_space.acquire_many(size)).await {
+            Ok(Ok(permit)) => self.push(shared.accumulator.lock(), record, partitions, now_ms(), permit),
             Ok(Err(_)) => Err(closed()),
             Err(_) => Err(Error::new(
                 Kind::TimedOut,
                 format!(
-                    "no buffer space for {size} bytes within {max_block:?}: all {room_bytes} bytes hold unacknowledged \
-                     records"
+                    "no buffer space for {size} bytes within {max_block:?}: all {max_buffered_bytes} bytes hold \
+                     unacknowledged records"
                 ),
             )),
         }
@@ -597,7 +601,7 @@ impl Producer {
         record: &RecordRef<'_>,
         partitions: i32,
         now_ms: i64,
-        room: SemaphorePermit<'_>,
+        permit: SemaphorePermit<'_>,
     ) -> Result<Delivery> {
         let Handle { client, preferred_rack, .. } = &*self.handle;
         // Few records need this: those that move on to the next partition.
@@ -614,7 +618,7 @@ impl Producer {
         };
         let (delivery, must_wake) = accumulator.push(record, partitions, is_suitable, (Instant::now, now_ms))?;
         drop(accumulator);
-        room.forget();
+        permit.forget();
         if must_wake {
             self.handle.shared.wake.notify_one();
         }

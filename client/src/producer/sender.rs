@@ -33,7 +33,7 @@ use crate::stall::Stall;
 pub(crate) struct ProducerShared {
     pub(crate) accumulator: Mutex<Accumulator>,
     /// The free bytes of the buffer.
-    pub(crate) room: Arc<Semaphore>,
+    pub(crate) buffer_space: Arc<Semaphore>,
     pub(crate) wake: Notify,
     pub(crate) closing: AtomicBool,
     pub(crate) ended: tokio::sync::watch::Sender<bool>,

@@ -145,7 +145,7 @@ impl Queue {
         let topics = timeout(FILL_TIME, self.topics_by_name(&wanted.topics)).await.ok()?.ok()?;
         let mut round = Round { topics, ..Round::new(&self.group) };
         let leaders = self.leaders(&mut round);
-        self.take_in_turn(wanted, &leaders, &mut round).await;
+        self.take_from_leaders(wanted, &leaders, &mut round).await;
         if round.failure.is_some() {
             self.forget_leaders();
         }
@@ -210,7 +210,7 @@ impl Queue {
         mut stop: impl Future<Output = ()> + Unpin,
     ) -> bool {
         let leaders = self.leaders(round);
-        self.take_in_turn(wanted, &leaders, round).await;
+        self.take_from_leaders(wanted, &leaders, round).await;
         if round.is_decided() || round.failure.is_some() || Instant::now() >= deadline {
             return false;
         }
@@ -234,7 +234,7 @@ impl Queue {
             let has_records = response.as_ref().is_ok_and(|response| response.has_records);
             self.note(response, round);
             if has_records {
-                self.take_in_turn(wanted, std::slice::from_ref(&leader), round).await;
+                self.take_from_leaders(wanted, std::slice::from_ref(&leader), round).await;
             }
             if round.is_decided() || round.failure.is_some() {
                 return false;
@@ -268,7 +268,7 @@ impl Queue {
 
         let mut leaders: Vec<Leader> =
             by_leader.into_iter().map(|(id, partitions)| Leader { id, partitions }).collect();
-        let first = self.next_turn() % leaders.len().max(1);
+        let first = self.next_rotation() % leaders.len().max(1);
         leaders.rotate_left(first);
         leaders
     }
@@ -294,7 +294,7 @@ impl Queue {
     }
 
     /// Locks records at one leader after another, until there are enough.
-    async fn take_in_turn(&self, wanted: &Receive, leaders: &[Leader], round: &mut Round) {
+    async fn take_from_leaders(&self, wanted: &Receive, leaders: &[Leader], round: &mut Round) {
         let mut fill_until: Option<Instant> = None;
         for leader in leaders {
             let records_left = wanted.max_records.saturating_sub(round.received.len());

@@ -38,7 +38,7 @@ use crate::record::ConsumerRecord;
 use crate::stall::Stall;
 
 /// The longest wait of a fetch while several leaders share the poll's record limit, and the longest sleep of a poll.
-const TURN: Duration = Duration::from_millis(50);
+const SHARED_FETCH_WAIT: Duration = Duration::from_millis(50);
 /// How long a partition is left out after an error that will not pass by itself.
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
 /// A lasting error occurs again within this time, so an older one counts as resolved.
@@ -99,7 +99,7 @@ pub struct ShareConsumer {
     refresh: Refresh,
     sessions: BTreeMap<i32, ShareSession>,
     /// The leader that was last asked for records.
-    last_turn: i32,
+    last_asked: i32,
     /// When records last arrived.
     last_arrival: Option<Instant>,
     /// The requests in flight: at most one for each session, and a metadata refresh.
@@ -147,7 +147,7 @@ impl ShareConsumer {
             paused: BTreeMap::new(),
             refresh,
             sessions: BTreeMap::new(),
-            last_turn: -1,
+            last_asked: -1,
             last_arrival: None,
             requests: JoinSet::new(),
             buffered: VecDeque::new(),
@@ -191,7 +191,7 @@ impl ShareConsumer {
             tokio::select! {
                 Some(event) = self.requests.join_next() => self.handle(event),
                 () = self.membership.changed() => self.route(),
-                () = sleep_until(deadline.min(now + TURN)) => {}
+                () = sleep_until(deadline.min(now + SHARED_FETCH_WAIT)) => {}
             }
             has_waited = true;
         }
@@ -472,20 +472,20 @@ impl ShareConsumer {
             }
         }
         // The leaders after the one that was asked last come first.
-        ready.sort_by_key(|(node, _)| *node <= self.last_turn);
+        ready.sort_by_key(|(node, _)| *node <= self.last_asked);
 
         let is_divided = self.settings.mode == AcquireMode::RecordLimit && self.routes.len() > 1;
         let is_flowing = self.last_arrival.is_some_and(|at| now < at + self.settings.fetch_wait);
         let mut wait = self.settings.fetch_wait.min(deadline.saturating_duration_since(now));
         if is_divided && (is_flowing || limit < self.routes.len()) {
-            wait = wait.min(TURN);
+            wait = wait.min(SHARED_FETCH_WAIT);
         }
         let asked: usize = self.sessions.values().map(|session| session.records_asked(now)).sum();
-        let mut room =
+        let mut records_left =
             if self.settings.mode == AcquireMode::RecordLimit { limit.saturating_sub(asked) } else { usize::MAX };
         let part = if is_divided { limit.div_ceil(self.routes.len()) } else { limit };
         for (node, partitions) in ready {
-            let records = part.min(room);
+            let records = part.min(records_left);
             if records == 0 {
                 break;
             }
@@ -493,8 +493,8 @@ impl ShareConsumer {
 
             let request = session.fetch(&self.settings, partitions, records, wait, now);
             spawn_request(&mut self.requests, &self.client, node, request);
-            room -= records;
-            self.last_turn = node;
+            records_left -= records;
+            self.last_asked = node;
         }
     }
 

@@ -142,7 +142,7 @@ impl ShareWorker {
             }
             self.start_calls();
 
-            let room = if is_stopping { 0 } else { self.room() };
+            let max_records = if is_stopping { 0 } else { self.max_records() };
             let wait = if self.running.is_empty() { IDLE_FETCH_WAIT } else { BUSY_FETCH_WAIT };
             tokio::select! {
                 biased;
@@ -153,7 +153,7 @@ impl ShareWorker {
                     self.consumer.check_progress(Instant::now());
                     self.supervisor.report(self.status());
                 }
-                fetched = exchange(&mut self.consumer, room, wait) => self.receive(fetched),
+                fetched = exchange(&mut self.consumer, max_records, wait) => self.receive(fetched),
                 Some(joined) = self.tasks.join_next_with_id() => self.settle(joined.map_err(lost_task)?),
             }
         }
@@ -175,7 +175,7 @@ impl ShareWorker {
     }
 
     /// Returns how many more records to fetch.
-    fn room(&self) -> usize {
+    fn max_records(&self) -> usize {
         let ahead = if self.was_last_call_quick { self.handler.concurrency } else { 0 };
         (self.handler.concurrency + ahead).saturating_sub(self.running.len() + self.waiting.len())
     }
@@ -266,9 +266,9 @@ impl ShareWorker {
 
 /// Sends acknowledgements, and asks for `max_records` records. Returns all that have arrived, even if they are more,
 /// because their locks run. No record is lost if the future is dropped.
-async fn exchange(consumer: &mut ShareConsumer, room: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
-    if room > 0 {
-        return consumer.poll(room, wait).await;
+async fn exchange(consumer: &mut ShareConsumer, max_records: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
+    if max_records > 0 {
+        return consumer.poll(max_records, wait).await;
     }
     consumer.catch_up();
     while consumer.buffered.is_empty() {

@@ -181,19 +181,19 @@ impl<'a> JsonParser<'a> {
 
     fn object(&mut self, depth: usize) -> Result<Value, SchemaError> {
         let mut members: Vec<(String, Json)> = Vec::new();
-        let mut later_places = HashMap::new();
+        let mut later_positions = HashMap::new();
         self.position += 1;
         while self.has_next(members.is_empty(), b'}')? {
             let key = self.key()?;
             let value = self.value(depth)?;
-            let early_place = members.iter().take(COMPARED_KEYS).position(|(known, _)| *known == key);
-            if let Some(place) = early_place.or_else(|| later_places.get(&key).copied()) {
-                members[place] = (key, value);
+            let early_position = members.iter().take(COMPARED_KEYS).position(|(known, _)| *known == key);
+            if let Some(position) = early_position.or_else(|| later_positions.get(&key).copied()) {
+                members[position] = (key, value);
                 continue;
             }
 
             if members.len() >= COMPARED_KEYS {
-                later_places.insert(key.clone(), members.len());
+                later_positions.insert(key.clone(), members.len());
             }
             members.push((key, value));
         }

@@ -254,7 +254,7 @@ struct SelectedRecords<'a> {
 
 impl SelectedRecords<'_> {
     fn fill(&mut self, mut to: &mut [u8]) -> Result<usize, RecordsError> {
-        let room = to.len();
+        let capacity = to.len();
         while !to.is_empty() {
             if !self.start.is_empty() {
                 let count = self.start.len().min(to.len());
@@ -266,7 +266,7 @@ impl SelectedRecords<'_> {
                 break;
             }
         }
-        Ok(room - to.len())
+        Ok(capacity - to.len())
     }
 
     /// Moves to the next record that stays. Returns whether there is one.

@@ -212,20 +212,20 @@ impl<'a> Lz4Reader<'a> {
         let most_bytes = self.max_decompressed_bytes(bytes);
         let usual_bytes = most_bytes.min(USUAL_BLOCK_BYTES.max(bytes.len() * USUAL_RATIO));
 
-        let mut length = decompress_into(bytes, self.room(usual_bytes));
+        let mut length = decompress_into(bytes, self.block_buffer(usual_bytes));
         if length.is_err() && usual_bytes < most_bytes {
-            length = decompress_into(bytes, self.room(most_bytes));
+            length = decompress_into(bytes, self.block_buffer(most_bytes));
         }
         length.map_err(|error| invalid(&format!("has a damaged block: {error}")))
     }
 
     fn copy(&mut self, bytes: &[u8]) -> usize {
-        self.room(bytes.len()).copy_from_slice(bytes);
+        self.block_buffer(bytes.len()).copy_from_slice(bytes);
         bytes.len()
     }
 
     /// Returns the first bytes of the buffer, which only grows.
-    fn room(&mut self, bytes: usize) -> &mut [u8] {
+    fn block_buffer(&mut self, bytes: usize) -> &mut [u8] {
         if self.block.len() < bytes {
             self.block = vec![0; bytes];
         }

@@ -239,7 +239,7 @@ fn rewrite(
 
         let mut rewriting = SegmentRewrite::begin(&first, temporary)?;
         rewriting.add_segment(first, rules, &aborted, throttle)?;
-        while let Some(next) = left.next_if(|next| rewriting.has_room_for(next, rules)) {
+        while let Some(next) = left.next_if(|next| rewriting.can_merge(next, rules)) {
             let aborted = AbortedRecords::of(shared, &next)?;
             rewriting.add_segment(next, rules, &aborted, throttle)?;
         }
@@ -351,11 +351,11 @@ fn read_keys(
         if record.offset < compacted_up_to.0 {
             return true;
         }
-        let has_room = newest.put(&key, record.offset);
-        if !has_room {
+        let fits = newest.put(&key, record.offset);
+        if !fits {
             until = Offset(record.offset);
         }
-        has_room
+        fits
     })?;
     Ok(until)
 }

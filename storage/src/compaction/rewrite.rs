@@ -161,7 +161,7 @@ impl SegmentRewrite {
 
     /// Whether the next segment fits into the same file. A segment whose keys were read only in part is not merged: the
     /// next pass still has to read the rest of it.
-    pub(super) fn has_room_for(&self, next: &Segment, rules: &Rules<'_>) -> bool {
+    pub(super) fn can_merge(&self, next: &Segment, rules: &Rules<'_>) -> bool {
         let content = next.content.read();
         self.old_segments.len() < MAX_MERGED
             && content.next_offset <= rules.until
@@ -246,7 +246,7 @@ impl SegmentRewrite {
 
         let _alone = shared.rewriting.lock();
         // Trimming starts with the first.
-        if shared.state.read().segments.place_of(first).is_none() {
+        if shared.state.read().segments.position_of(first).is_none() {
             return Ok(None);
         }
         if let Err(error) = self.rename_over(shared, first) {
@@ -257,8 +257,8 @@ impl SegmentRewrite {
         let new = Arc::new(self.segment);
         {
             let mut state = shared.state.write();
-            if let Some(place) = state.segments.place_of(first) {
-                state.segments.replace(place..place + self.old_segments.len(), Arc::clone(&new));
+            if let Some(position) = state.segments.position_of(first) {
+                state.segments.replace(position..position + self.old_segments.len(), Arc::clone(&new));
             }
         }
         shared.rewrites.fetch_add(1, Ordering::Release);

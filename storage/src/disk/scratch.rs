@@ -170,10 +170,10 @@ impl ScratchFile {
             let (here, rest) = bytes.split_at(bytes.len().min(PIECE - inside));
             let mut piece = vec![0; PIECE];
             self.fill(changed, &mut piece, at)?;
-            if let Some(place) = piece.get_mut(inside..inside + here.len())
-                && place != here
+            if let Some(target) = piece.get_mut(inside..inside + here.len())
+                && target != here
             {
-                place.copy_from_slice(here);
+                target.copy_from_slice(here);
                 changed.pieces.insert(at, piece);
             }
             position = position.saturating_add(here.len() as u64);

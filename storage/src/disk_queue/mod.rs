@@ -4,7 +4,7 @@
 //! producers. Threads therefore split their work into pieces, and wait here until the [disk policy](crate::policy)
 //! admits each piece. The queue holds the policy's state. Flushes never queue.
 //!
-//! Invariant: a thread that holds an [`Turn`] only calls the disk, and waits for no lock whose holder may wait for
+//! Invariant: a thread that holds an [`IoPermit`] only calls the disk, and waits for no lock whose holder may wait for
 //! a permit.
 
 #[cfg(test)]
@@ -53,7 +53,7 @@ struct State {
 }
 
 /// Permission to have one piece of background I/O in flight. It is released on drop, also after a panic.
-pub(crate) struct Turn<'a> {
+pub(crate) struct IoPermit<'a> {
     queue: &'a DiskQueue,
     work: DiskWork,
     bytes: u64,
@@ -138,7 +138,7 @@ impl DiskQueue {
     }
 
     /// Blocks until background I/O of this kind and size may go to the device.
-    pub(crate) fn turn(&self, work: DiskWork, bytes: u64) -> Turn<'_> {
+    pub(crate) fn acquire(&self, work: DiskWork, bytes: u64) -> IoPermit<'_> {
         let bytes = bytes.max(OPERATION_BYTES);
         let asked = self.scheduler.now();
         let waiter = Arc::new(Condvar::new());
@@ -162,7 +162,7 @@ impl DiskQueue {
         state.policy.begin_piece(bytes);
         state.uses[work as usize].waited += began.saturating_sub(asked);
         state.wake_next();
-        Turn { queue: self, work, bytes, began }
+        IoPermit { queue: self, work, bytes, began }
     }
 
     /// Reads bytes that are not in the page cache. Returns fewer only at the end of the file. `before_fetch` gets each range
@@ -182,7 +182,7 @@ impl DiskQueue {
                 let rest_of_file = file.length()?.saturating_sub(start);
                 let fetched = self.estimate().least_read_bytes().min(rest_of_file).max(length as u64);
 
-                let _turn = self.turn(DiskWork::of_reads(), fetched);
+                let _permit = self.acquire(DiskWork::of_reads(), fetched);
                 before_fetch(start..start + fetched);
                 file.prefetch(start..start + fetched);
                 let count = file.read_at(&mut buffer[done..done + length], start)?;
@@ -198,9 +198,9 @@ impl DiskQueue {
     /// Reads the beginning of a range into the page cache, up to the size of one background read.
     pub(crate) fn prefetch(&self, file: &dyn DiskFile, range: Range<u64>) {
         let length = self.piece_bytes().min(range.end - range.start);
-        let _turn = self.turn(DiskWork::of_reads(), length);
+        let _permit = self.acquire(DiskWork::of_reads(), length);
         file.prefetch(range.start..range.start + length);
-        // The turn lasts until the bytes have arrived.
+        // The permit is held until the bytes have arrived.
         drop(file.read_at(&mut [0], range.start + length - 1));
     }
 
@@ -220,7 +220,7 @@ impl DiskQueue {
 
         while !range.is_empty() {
             let end = range.end.min(range.start + self.piece_bytes());
-            let _turn = self.turn(work, end - range.start);
+            let _permit = self.acquire(work, end - range.start);
             file.write_back(WriteBack::Start, range.start..end)?;
             file.write_back(WriteBack::Wait, range.start..end)?;
             range.start = end;
@@ -255,7 +255,7 @@ impl Drop for FlushPriority<'_> {
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for IoPermit<'_> {
     fn drop(&mut self) {
         let took = self.queue.scheduler.now().saturating_sub(self.began);
         let mut state = self.queue.state.lock();

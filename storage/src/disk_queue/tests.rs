@@ -49,7 +49,7 @@ impl TimedDisk {
         let mut bytes = 0;
         while self.clock.now() < began + DISK_MEMORY / 2 {
             let piece_bytes = self.queue.piece_bytes();
-            let _turn = self.queue.turn(DiskWork::Read, piece_bytes);
+            let _permit = self.queue.acquire(DiskWork::Read, piece_bytes);
             self.transfer(piece_bytes);
             bytes += piece_bytes;
         }
@@ -109,9 +109,9 @@ fn a_longer_delay_widens_short_reads() {
 #[test]
 fn one_quick_piece_does_not_widen_the_window() {
     let disk = TimedDisk::new(0, 10_000);
-    let turn = disk.queue.turn(DiskWork::Read, LEAST_WINDOW_BYTES);
+    let permit = disk.queue.acquire(DiskWork::Read, LEAST_WINDOW_BYTES);
     disk.transfer(LEAST_WINDOW_BYTES);
-    drop(turn);
+    drop(permit);
     assert_eq!(disk.queue.window_bytes(), LEAST_WINDOW_BYTES);
 }
 
@@ -120,12 +120,12 @@ fn kinds_take_turns_however_many_threads_one_has() {
     use DiskWork::{Compaction, Read, WriteBack};
     let queue = &DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());
     let order = &Mutex::new(Vec::new());
-    let _hanging = queue.turn(Read, LEAST_WINDOW_BYTES);
-    let running = queue.turn(Read, 1);
+    let _hanging = queue.acquire(Read, LEAST_WINDOW_BYTES);
+    let running = queue.acquire(Read, 1);
     std::thread::scope(|scope| {
         for (earlier, work) in [Read, Read, Read, WriteBack, WriteBack, Compaction].into_iter().enumerate() {
             scope.spawn(move || {
-                let _turn = queue.turn(work, 1);
+                let _permit = queue.acquire(work, 1);
                 order.lock().push(work);
             });
             while queue.state.lock().lines.waiter_count() + order.lock().len() == earlier {
@@ -168,7 +168,7 @@ fn no_write_of_a_new_file_is_larger_than_the_least_piece() {
 fn one_window_begins_during_a_flush_unless_that_hangs() {
     let queue = DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());
     let has_room_after_a_piece = || {
-        drop(queue.turn(DiskWork::Read, queue.piece_bytes()));
+        drop(queue.acquire(DiskWork::Read, queue.piece_bytes()));
         queue.policy().has_room_for(1, Duration::ZERO)
     };
     let flush = queue.begin_flush();

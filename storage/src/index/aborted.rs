@@ -48,9 +48,9 @@ impl AbortedTransaction {
     pub(crate) fn encode(&self) -> [u8; ABORTED_BYTES] {
         let mut bytes = [0; ABORTED_BYTES];
         let fields = [self.producer_id, self.first_offset.0, self.marker.0, self.last_stable_offset.0];
-        let (places, _) = bytes.as_chunks_mut();
-        for (place, field) in places.iter_mut().zip(fields) {
-            *place = field.to_be_bytes();
+        let (chunks, _) = bytes.as_chunks_mut();
+        for (chunk, field) in chunks.iter_mut().zip(fields) {
+            *chunk = field.to_be_bytes();
         }
         bytes
     }

@@ -77,13 +77,13 @@ impl IndexCache {
         load: impl FnOnce() -> Result<IndexFile, StorageError>,
     ) -> Result<Arc<IndexFile>, StorageError> {
         slot.is_used.store(true, Ordering::Relaxed);
-        let mut place = slot.index.lock();
-        if let Some(index) = place.as_ref().filter(|index| is_usable(index)) {
+        let mut cached = slot.index.lock();
+        if let Some(index) = cached.as_ref().filter(|index| is_usable(index)) {
             return Ok(Arc::clone(index));
         }
         let index = Arc::new(load()?);
-        *place = Some(Arc::clone(&index));
-        drop(place);
+        *cached = Some(Arc::clone(&index));
+        drop(cached);
 
         self.has_rebuilt.fetch_or(index.is_rebuilt(), Ordering::AcqRel);
         self.hold(Entry { slot: Arc::downgrade(slot), index: Arc::downgrade(&index), bytes: self.share_of(&index) });
@@ -128,15 +128,15 @@ impl Entry {
     fn drop_if_idle(&self) -> bool {
         let Some(slot) = self.slot.upgrade() else { return true };
         // Another thread may be rebuilding it right now.
-        let Some(mut place) = slot.index.try_lock() else { return false };
-        let is_there = place.as_ref().is_some_and(|index| std::ptr::eq(Arc::as_ptr(index), self.index.as_ptr()));
+        let Some(mut cached) = slot.index.try_lock() else { return false };
+        let is_there = cached.as_ref().is_some_and(|index| std::ptr::eq(Arc::as_ptr(index), self.index.as_ptr()));
         if !is_there || slot.is_pinned.load(Ordering::Relaxed) {
             return true;
         }
         if slot.is_used.swap(false, Ordering::Relaxed) {
             return false;
         }
-        *place = None;
+        *cached = None;
         true
     }
 }

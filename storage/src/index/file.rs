@@ -184,7 +184,7 @@ impl IndexFile {
     pub(crate) fn first_timestamp(&self) -> Result<Option<i64>, StorageError> {
         let before = self.search(&self.rows, |row| row.max_timestamp_before < 0)?;
         let mut first = None;
-        self.visit(&self.rows, before.map_or(0, |(place, _)| place + 1), &mut |row| {
+        self.visit(&self.rows, before.map_or(0, |(item_number, _)| item_number + 1), &mut |row| {
             first = Some(row.max_timestamp_before);
             false
         })?;
@@ -199,7 +199,7 @@ impl IndexFile {
         visit: &mut dyn FnMut(InternalFrame) -> bool,
     ) -> Result<bool, StorageError> {
         let before = self.search(&self.internal, |frame| frame.position < from)?;
-        self.visit(&self.internal, before.map_or(0, |(place, _)| place + 1), visit)
+        self.visit(&self.internal, before.map_or(0, |(item_number, _)| item_number + 1), visit)
     }
 
     /// Visits the aborted transactions whose markers are at or after `from`, until `visit` returns `false`. Returns
@@ -210,7 +210,7 @@ impl IndexFile {
         visit: &mut dyn FnMut(AbortedTransaction) -> bool,
     ) -> Result<bool, StorageError> {
         let before = self.search(&self.aborted, |aborted| aborted.marker < from)?;
-        self.visit(&self.aborted, before.map_or(0, |(place, _)| place + 1), visit)
+        self.visit(&self.aborted, before.map_or(0, |(item_number, _)| item_number + 1), visit)
     }
 
     fn read_header(path: &Path, pages: Pages, length: usize) -> Result<Self, StorageError> {
@@ -272,9 +272,9 @@ impl IndexFile {
             number = if tried < NEAR_PAGES { number.clamp(low, high - 1) } else { low + (high - low) / 2 };
             tried += 1;
             let page = self.pages.read(&self.path, section.first_page + number)?;
-            let item = |place: usize| T::get(&page[place * T::BYTES..][..T::BYTES]);
+            let item = |item_number: usize| T::get(&page[item_number * T::BYTES..][..T::BYTES]);
             let count = section.count_in(number);
-            let before = partition_point(count, |place| is_before(&item(place)));
+            let before = partition_point(count, |item_number| is_before(&item(item_number)));
             if before == 0 {
                 high = number;
                 continue;
@@ -291,17 +291,17 @@ impl IndexFile {
     fn visit<T: Item>(
         &self,
         section: &Section<T>,
-        mut place: usize,
+        mut item_number: usize,
         visit: &mut dyn FnMut(T) -> bool,
     ) -> Result<bool, StorageError> {
-        while place < section.count {
-            let number = place / T::PER_PAGE;
+        while item_number < section.count {
+            let number = item_number / T::PER_PAGE;
             let page = self.pages.read(&self.path, section.first_page + number)?;
-            let mut items = page.chunks_exact(T::BYTES).take(section.count_in(number)).skip(place % T::PER_PAGE);
+            let mut items = page.chunks_exact(T::BYTES).take(section.count_in(number)).skip(item_number % T::PER_PAGE);
             if !items.all(|bytes| visit(T::get(bytes))) {
                 return Ok(false);
             }
-            place = (number + 1) * T::PER_PAGE;
+            item_number = (number + 1) * T::PER_PAGE;
         }
         Ok(true)
     }

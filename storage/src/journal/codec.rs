@@ -65,7 +65,7 @@ pub(crate) struct DecodedRecord {
     pub(crate) proven: Vec<(LogId, EntryId)>,
     pub(crate) logs: Vec<LogChanges>,
     /// The byte range of each change of each log, relative to the beginning of the record.
-    pub(crate) places: Vec<Range<usize>>,
+    pub(crate) change_ranges: Vec<Range<usize>>,
 }
 
 /// The finished pieces of a body, and their checksum.
@@ -164,18 +164,18 @@ pub(super) fn decode(bytes: &Bytes, lap: Option<u64>) -> Option<DecodedRecord> {
     }
     let mut body = bytes.slice(HEADER..end);
     let proven = get_list(&mut body, |body| Some((LogId(get_number(body)?), get_id(body)?)))?;
-    let mut places = Vec::new();
+    let mut change_ranges = Vec::new();
     let mut get_placed_change = |body: &mut Bytes| {
         let start = end - body.len();
         let change = get_change(body)?;
-        places.push(start..end - body.len());
+        change_ranges.push(start..end - body.len());
         Some(change)
     };
     let logs = get_list(&mut body, |body| {
         let log = LogId(get_number(body)?);
         Some(LogChanges { log, changes: get_list(body, &mut get_placed_change)? })
     })?;
-    Some(DecodedRecord { header, length: end.next_multiple_of(BLOCK) as u64, proven, logs, places })
+    Some(DecodedRecord { header, length: end.next_multiple_of(BLOCK) as u64, proven, logs, change_ranges })
 }
 
 /// Decodes changes that follow each other in a record.
@@ -232,7 +232,7 @@ fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut BodyPieces) {
     match change {
         Change::Append(run) => {
             body.put_u8(1);
-            put_place(body, run.start);
+            put_segment_position(body, run.start);
             body.put_u64(run.first.0);
             put_id(body, run.last);
             body.put_i64(run.next_offset.0);
@@ -274,7 +274,7 @@ fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut BodyPieces) {
 fn get_change(body: &mut Bytes) -> Option<Change> {
     Some(match get_u8(body)? {
         1 => {
-            let start = get_place(body)?;
+            let start = get_segment_position(body)?;
             let first = Index(get_number(body)?);
             let last = get_id(body)?;
             let next_offset = Offset(get_i64(body)?);
@@ -309,14 +309,14 @@ fn put_id(body: &mut BytesMut, id: EntryId) {
     body.put_i32(id.term.0);
 }
 
-fn put_place(body: &mut BytesMut, place: SegmentPosition) {
+fn put_segment_position(body: &mut BytesMut, place: SegmentPosition) {
     body.put_u64(place.segment.0);
     body.put_i64(place.base_offset.0);
     body.put_u64(place.position.0);
 }
 
 fn put_end(body: &mut BytesMut, end: &Checkpoint) {
-    put_place(body, end.end);
+    put_segment_position(body, end.end);
     put_id(body, end.last);
     body.put_i64(end.next_offset.0);
     body.put_u64(end.truncations);
@@ -357,14 +357,14 @@ fn get_id(body: &mut Bytes) -> Option<EntryId> {
     Some(EntryId { index: Index(get_number(body)?), term: LeaderEpoch(body.try_get_i32().ok()?) })
 }
 
-fn get_place(body: &mut Bytes) -> Option<SegmentPosition> {
+fn get_segment_position(body: &mut Bytes) -> Option<SegmentPosition> {
     let segment = Index(get_number(body)?);
     let base_offset = Offset(get_i64(body)?);
     Some(SegmentPosition { segment, base_offset, position: Position(get_number(body)?) })
 }
 
 fn get_end(body: &mut Bytes) -> Option<Checkpoint> {
-    let end = get_place(body)?;
+    let end = get_segment_position(body)?;
     let last = get_id(body)?;
     Some(Checkpoint { end, last, next_offset: Offset(get_i64(body)?), truncations: get_number(body)? })
 }
@@ -436,10 +436,10 @@ mod tests {
         assert_eq!(bytes.len() as u64, length);
         let record = decode(&bytes, Some(11)).expect("a record");
         let placed =
-            record.places.iter().flat_map(|place| decode_changes(bytes.slice(place.clone())).expect("a change"));
+            record.change_ranges.iter().flat_map(|place| decode_changes(bytes.slice(place.clone())).expect("a change"));
         assert_eq!(placed.collect::<Vec<_>>(), logs[0].changes);
-        let places = record.places.clone();
-        assert_eq!(record, DecodedRecord { header, length, proven: vec![(LogId(3), id)], logs, places });
+        let change_ranges = record.change_ranges.clone();
+        assert_eq!(record, DecodedRecord { header, length, proven: vec![(LogId(3), id)], logs, change_ranges });
         assert_eq!(decode(&bytes, Some(10)), None, "another lap");
         let used = HEADER + 24 + 12 + 73;
         for position in 0..used {

@@ -88,7 +88,7 @@ impl Journal {
     /// Returns the next step, which the caller must take before anyone writes a record. `free_bytes` is the free space
     /// on the disk.
     pub(crate) fn next_erasure_step(&mut self, free_bytes: u64) -> Option<ErasureStep> {
-        if self.wants_erasure && self.has_room_to_switch(free_bytes) {
+        if self.wants_erasure && self.can_switch_files(free_bytes) {
             for file in self.free.iter_mut().chain(&mut self.full).chain([&mut self.current]) {
                 file.entry_bytes.mark(file.length);
             }
@@ -115,7 +115,7 @@ impl Journal {
 
     /// Whether the journal can continue in another file: a spare one exists, or the disk has space for one. A file that
     /// grows on a full disk would end the process.
-    fn has_room_to_switch(&self, free_bytes: u64) -> bool {
+    fn can_switch_files(&self, free_bytes: u64) -> bool {
         let has_spare =
             self.free.iter().any(|file| file.length >= self.file_bytes && file.usable_after <= self.durable);
         has_spare || free_bytes >= self.file_bytes

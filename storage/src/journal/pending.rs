@@ -39,7 +39,7 @@ struct Span {
 
 impl Span {
     /// Whether the next append, which ends at `last`, can be read together with this span.
-    fn has_room_for(&self, truncations: u64, last: Index) -> bool {
+    fn can_extend(&self, truncations: u64, last: Index) -> bool {
         self.truncations == truncations && self.last < last && (self.length as usize) < SPAN_BYTES
     }
 }
@@ -97,28 +97,28 @@ impl PendingChanges {
         Ok(changes)
     }
 
-    /// Adds an append or a truncation that occupies `place` in a record. `follows_append` says that it may extend the
+    /// Adds an append or a truncation that occupies `range` in a record. `follows_append` says that it may extend the
     /// last span: that ends with an append of the same record, and no obsolete change lies in between.
-    pub(super) fn add(&mut self, change: &Change, record: &RecordBytes<'_>, place: Range<usize>, follows_append: bool) {
+    pub(super) fn add(&mut self, change: &Change, record: &RecordBytes<'_>, range: Range<usize>, follows_append: bool) {
         let (truncations, last) = match change {
             Change::Append(run) => (run.truncations, run.last.index),
             Change::Truncate(end) => (end.truncations, Index(0)),
             _ => return,
         };
 
-        let continues_span = follows_append && self.0.last().is_some_and(|span| span.has_room_for(truncations, last));
+        let continues_span = follows_append && self.0.last().is_some_and(|span| span.can_extend(truncations, last));
         if !continues_span {
             let file = Arc::clone(record.file);
-            let position = record.position + place.start as u64;
+            let position = record.position + range.start as u64;
             self.0.push(Span { file, position, length: 0, crc: 0, truncations, last, covered: Index(0) });
         }
 
         let span = self.0.last_mut().expect("there is a span by now");
         let start = usize::try_from(span.position - record.position).expect("the span is in this record");
         let mut crc = crc32fast::Hasher::new_with_initial(span.crc);
-        crc.update(&record.bytes[start + span.length as usize..place.end]);
+        crc.update(&record.bytes[start + span.length as usize..range.end]);
         span.crc = crc.finalize();
-        span.length = u32::try_from(place.end - start).expect("the length of a record has 32 bits");
+        span.length = u32::try_from(range.end - start).expect("the length of a record has 32 bits");
         span.last = last;
     }
 

@@ -22,7 +22,7 @@ use super::codec::DecodedRecord;
 use super::number_of;
 use super::pending::{PendingChanges, RecordBytes};
 use super::record::{Change, LogId};
-use super::scan::{OpenFile, RecordPlace, ScannedFile, Window, scan, scan_for_start};
+use super::scan::{OpenFile, RecordLocation, ScannedFile, Window, scan, scan_for_start};
 use super::state::LogState;
 use crate::disk::{Disk, OpenMode};
 use crate::error::{Context, StorageError};
@@ -129,10 +129,10 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     let mut expected = needed_from;
     let mut end_of_previous = None;
     let mut window = None;
-    for (file, place) in records_in_order(files, needed_from) {
-        if place.sequence >= needed_from {
+    for (file, location) in records_in_order(files, needed_from) {
+        if location.sequence >= needed_from {
             // A record before a valid one was durable, so a gap is damage and no torn tail (safety rule 6).
-            let mut missing = place.sequence.saturating_sub(expected);
+            let mut missing = location.sequence.saturating_sub(expected);
             if planted!(GapsNotSeen) {
                 missing = 0;
             }
@@ -142,12 +142,12 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
             }
             // This record lists the logs of the one before it, but of no earlier one.
             replay.all_damaged |= missing > 1;
-            expected = place.sequence.saturating_add(1);
+            expected = location.sequence.saturating_add(1);
 
             window.take_if(|window: &mut Window<'_>| !Arc::ptr_eq(window.file, file));
-            replay.add_record(window.get_or_insert_with(|| Window::new(file)), place, missing == 1)?;
+            replay.add_record(window.get_or_insert_with(|| Window::new(file)), location, missing == 1)?;
         }
-        end_of_previous = Some((&file.path, place.position + place.length));
+        end_of_previous = Some((&file.path, location.position + location.length));
     }
     Ok(replay)
 }
@@ -164,13 +164,13 @@ fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
 }
 
 /// Returns the records from a sequence number on, and the one before them in each file, oldest first.
-fn records_in_order(files: &[ScannedFile], from: u64) -> Vec<(&Arc<OpenFile>, &RecordPlace)> {
+fn records_in_order(files: &[ScannedFile], from: u64) -> Vec<(&Arc<OpenFile>, &RecordLocation)> {
     let mut records = Vec::new();
     for file in files {
-        let void = file.records.partition_point(|place| place.sequence < from);
-        records.extend(file.records[void.saturating_sub(1)..].iter().map(|place| (&file.file, place)));
+        let void = file.records.partition_point(|location| location.sequence < from);
+        records.extend(file.records[void.saturating_sub(1)..].iter().map(|location| (&file.file, location)));
     }
-    records.sort_by_key(|(_, place)| place.sequence);
+    records.sort_by_key(|(_, location)| location.sequence);
     records
 }
 
@@ -184,8 +184,8 @@ pub(super) fn changes_of<'a>(
     for path in files {
         let scanned = scan(disk.as_ref(), path, &mut |_, _| {})?;
         let mut window = Window::new(&scanned.file);
-        for place in &scanned.records {
-            replay.add_record(&mut window, place, false)?;
+        for location in &scanned.records {
+            replay.add_record(&mut window, location, false)?;
             replay.logs.retain(|id, _| *id == log);
         }
     }
@@ -197,13 +197,13 @@ impl Replay {
     fn add_record(
         &mut self,
         window: &mut Window<'_>,
-        place: &RecordPlace,
+        location: &RecordLocation,
         one_is_missing: bool,
     ) -> Result<(), StorageError> {
         let file = window.file;
-        let position = place.position;
-        let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == place.sequence);
-        let (DecodedRecord { proven, logs, places, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
+        let position = location.position;
+        let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == location.sequence);
+        let (DecodedRecord { proven, logs, change_ranges, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
 
         // The proof is about the previous record. So it comes before this record's truncations, which may lower the
         // watermark again.
@@ -214,13 +214,13 @@ impl Replay {
         }
 
         let record = RecordBytes { file, position, bytes: &bytes };
-        let mut places = places.into_iter();
+        let mut change_ranges = change_ranges.into_iter();
         for changed in &logs {
             self.highest_log = self.highest_log.max(changed.log.0);
             let log = self.logs.entry(changed.log).or_default();
             let mut follows_append = false;
-            for (change, place) in changed.changes.iter().zip(&mut places) {
-                let counts = log.add_change(change, &record, place, follows_append);
+            for (change, range) in changed.changes.iter().zip(&mut change_ranges) {
+                let counts = log.add_change(change, &record, range, follows_append);
                 follows_append = match change {
                     Change::Append(_) => counts,
                     Change::HardState(_) => follows_append,
@@ -244,19 +244,19 @@ impl ReplayedLog {
         &mut self,
         change: &Change,
         record: &RecordBytes<'_>,
-        place: Range<usize>,
+        range: Range<usize>,
         follows_append: bool,
     ) -> bool {
         if !self.state.update(change) {
             return false;
         }
         match change {
-            Change::Append(_) => self.changes.add(change, record, place, follows_append),
+            Change::Append(_) => self.changes.add(change, record, range, follows_append),
             Change::Truncate(end) => {
                 if self.watermark.index > end.last.index {
                     self.watermark = end.last;
                 }
-                self.changes.add(change, record, place, false);
+                self.changes.add(change, record, range, false);
             }
             Change::Checkpoint(checkpoint) => {
                 self.watermark = self.state.last.min(self.watermark.max(checkpoint.last));
@@ -277,13 +277,13 @@ impl ReplayedLog {
 }
 
 /// Writes a record again and syncs it. A sync alone would skip pages that an earlier sync failed to write.
-fn rewrite_record(disk: &Arc<dyn Disk>, read_from: &OpenFile, place: &RecordPlace) -> Result<(), StorageError> {
+fn rewrite_record(disk: &Arc<dyn Disk>, read_from: &OpenFile, location: &RecordLocation) -> Result<(), StorageError> {
     if planted!(NewestRecordNotWrittenAnew) {
         return Ok(());
     }
     let path = &read_from.path;
     let file = disk.open(path, OpenMode::ReadWrite).context("open", path)?;
-    let bytes = read_from.read(place.position, usize::try_from(place.length).unwrap_or_default())?;
-    file.write_at(&[&bytes], place.position).context("write", path)?;
+    let bytes = read_from.read(location.position, usize::try_from(location.length).unwrap_or_default())?;
+    file.write_at(&[&bytes], location.position).context("write", path)?;
     file.sync_data().context("sync", path)
 }

@@ -35,7 +35,7 @@ pub(crate) struct OpenFile {
 /// Where the valid records of a file are.
 pub(crate) struct ScannedFile {
     pub(crate) file: Arc<OpenFile>,
-    pub(super) records: Vec<RecordPlace>,
+    pub(super) records: Vec<RecordLocation>,
     /// The header of the file's last valid record.
     pub(super) newest: Option<Header>,
     /// Where the last valid record is followed by an invalid one of the same lap.
@@ -46,7 +46,7 @@ pub(crate) struct ScannedFile {
 
 /// Where a valid record is.
 #[derive(Clone, Copy)]
-pub(super) struct RecordPlace {
+pub(super) struct RecordLocation {
     pub(super) sequence: u64,
     pub(super) position: u64,
     /// The record's length in bytes, including padding.
@@ -117,11 +117,11 @@ fn scan_open_file(
         let found = if may_count { window.record(position, newest.map(|header| header.lap))? } else { None };
         match found.filter(|(record, _)| newest.is_none_or(|before| before.sequence < record.header.sequence)) {
             Some((record, _)) => {
-                let place = RecordPlace { sequence: record.header.sequence, position, length: record.length };
+                let location = RecordLocation { sequence: record.header.sequence, position, length: record.length };
                 newest = Some(record.header);
-                records.push(place);
+                records.push(location);
                 visit(position, record);
-                position += place.length;
+                position += location.length;
             }
             None => {
                 // With these, the replay can tell that a file with a bad first record was already in use.

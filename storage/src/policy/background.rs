@@ -26,7 +26,7 @@ pub(super) struct Background {
     /// Whether no background I/O was in flight at any time during the last flush.
     pub(super) was_flush_alone: bool,
     /// When the next piece of throttled work may start.
-    next_yielding_turn: Duration,
+    next_throttled_start: Duration,
     /// Until when low-priority work counts as running unthrottled.
     unthrottled_until: Duration,
 }
@@ -59,10 +59,10 @@ impl DiskPolicy {
         }
 
         // That is a fifth of the rate, or a window for each flush.
-        let turn = self.background.next_yielding_turn.max(now);
+        let start = self.background.next_throttled_start.max(now);
         let part_of_window = bytes as f64 / self.window_of(estimate.window_time()) as f64;
-        self.background.next_yielding_turn = turn + estimate.flush_time().mul_f64(part_of_window);
-        turn - now
+        self.background.next_throttled_start = start + estimate.flush_time().mul_f64(part_of_window);
+        start - now
     }
 
     /// Whether background I/O of this size may go to the device now.

@@ -20,11 +20,11 @@ impl LogReader {
         let mut bytes = 0;
         self.walk(low, Index(high.0.saturating_sub(1)), &mut |segment, id, position, total, _| {
             bytes += total as u64;
-            let has_room = found.is_empty() || bytes <= max_bytes;
-            if has_room {
+            let fits = found.is_empty() || bytes <= max_bytes;
+            if fits {
                 found.push((Arc::clone(segment), id, position, total));
             }
-            Ok(has_room)
+            Ok(fits)
         })?;
         let mut entries = Vec::with_capacity(found.len());
         for run in found.chunk_by(|(segment, ..), (next, ..)| Arc::ptr_eq(segment, next)) {

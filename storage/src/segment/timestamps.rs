@@ -276,9 +276,9 @@ impl Segment {
             before.push((reached.position, newest.unwrap_or(i64::MIN)));
             let first = rows.rows.partition_point(|row| row.position < from.position);
             for row in rows.rows.iter_mut().skip(first).take_while(|row| row.position <= reached.position) {
-                if let Ok(place) = before.binary_search_by_key(&row.position, |(position, _)| *position) {
+                if let Ok(found_at) = before.binary_search_by_key(&row.position, |(position, _)| *position) {
                     row.max_timestamp_before =
-                        before.get(place).map_or(row.max_timestamp_before, |(_, newest)| *newest);
+                        before.get(found_at).map_or(row.max_timestamp_before, |(_, newest)| *newest);
                 }
             }
             content.timestamps.max = newest;

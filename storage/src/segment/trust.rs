@@ -78,8 +78,8 @@ impl Ranges {
             }
             is_apart
         });
-        let place = self.0.partition_point(|range| range.0 < merged.0);
-        self.0.insert(place, merged);
+        let insert_at = self.0.partition_point(|range| range.0 < merged.0);
+        self.0.insert(insert_at, merged);
     }
 
     fn covers(&self, start: u64, end: u64) -> bool {

@@ -90,8 +90,8 @@ impl SegmentList {
     }
 
     /// Removes sealed segments, and returns them.
-    pub(crate) fn remove(&mut self, places: Range<usize>) -> Vec<Arc<ListedSegment>> {
-        let removed: Vec<_> = self.listed.drain(places).collect();
+    pub(crate) fn remove(&mut self, positions: Range<usize>) -> Vec<Arc<ListedSegment>> {
+        let removed: Vec<_> = self.listed.drain(positions).collect();
         if let (Some(first), Some(last)) = (removed.first(), removed.last()) {
             self.unsettled.retain(|segment| !(first.base_offset..=last.base_offset).contains(&segment.base_offset));
         }
@@ -102,17 +102,17 @@ impl SegmentList {
     }
 
     /// Replaces a range of the list by one sealed and synced segment.
-    pub(crate) fn replace(&mut self, places: Range<usize>, segment: Arc<Segment>) {
+    pub(crate) fn replace(&mut self, positions: Range<usize>, segment: Arc<Segment>) {
         let listed = ListedSegment::new(&self.home, segment);
-        self.listed.insert(places.end, Arc::clone(&listed));
-        self.remove(places);
+        self.listed.insert(positions.end, Arc::clone(&listed));
+        self.remove(positions);
         listed.allow_unloading();
     }
 
     /// Returns the position of a loaded segment in the list, unless it was removed or replaced.
-    pub(crate) fn place_of(&self, segment: &Arc<Segment>) -> Option<usize> {
-        let place = self.listed.binary_search_by_key(&segment.base_offset, |listed| listed.base_offset).ok()?;
-        Arc::ptr_eq(&self.listed[place].if_loaded()?, segment).then_some(place)
+    pub(crate) fn position_of(&self, segment: &Arc<Segment>) -> Option<usize> {
+        let position = self.listed.binary_search_by_key(&segment.base_offset, |listed| listed.base_offset).ok()?;
+        Arc::ptr_eq(&self.listed[position].if_loaded()?, segment).then_some(position)
     }
 
     pub(crate) fn clear(&mut self) {

@@ -246,8 +246,9 @@ impl Store {
         let free = self.disk.space(dir).context("get the free space of", dir)?.free;
         // Free space of the data directory does not help a journal on another disk.
         let floor = if self.has_journal_apart { 0 } else { self.options.free_space_floor_bytes };
-        let has_room = free >= floor.saturating_add(length) && free > self.no_room_at.load(Ordering::Relaxed);
-        if !has_room {
+        let has_space =
+            free >= floor.saturating_add(length) && free > self.spare_failed_at_free_bytes.load(Ordering::Relaxed);
+        if !has_space {
             let missing = if self.has_journal_apart { u64::MAX } else { length };
             self.missing_journal_bytes.store(missing, Ordering::Relaxed);
             return Ok(());
@@ -261,7 +262,7 @@ impl Store {
         match journal::create_zeroed(self.disk.as_ref(), self.journal_queue(), dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
-            None => self.no_room_at.store(free, Ordering::Relaxed),
+            None => self.spare_failed_at_free_bytes.store(free, Ordering::Relaxed),
         }
         Ok(())
     }

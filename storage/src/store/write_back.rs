@@ -71,7 +71,7 @@ impl Store {
         let mut synced = Vec::new();
         while !logs.is_empty() {
             let (group, rest) = logs.split_at(self.group_length(logs));
-            // All waits for a turn come before the syncs, which hold a lock that the flusher needs.
+            // All waits for a permit come before the syncs, which hold a lock that the flusher needs.
             for _ in 0..WRITE_BACK_PASSES {
                 if group.iter().map(LogHandle::dirty_bytes).sum::<u64>() <= self.write_back_bytes() {
                     break;
@@ -134,7 +134,7 @@ impl Store {
         if piece.ranges.is_empty() {
             return;
         }
-        let _turn = self.disk_queue().turn(DiskWork::WriteBack, piece.cost);
+        let _permit = self.disk_queue().acquire(DiskWork::WriteBack, piece.cost);
         // Start all ranges before waiting for any, so that the device works on them together.
         for step in [WriteBack::Start, WriteBack::Wait] {
             for (segment, range) in &piece.ranges {

@@ -63,10 +63,10 @@ impl IncomingTransfer {
         let mut incoming = Self { id, name, manifest, files, dir, missing: Vec::new(), part: None, is_whole: false };
         incoming.remove_others()?;
         let mut missing = Vec::new();
-        for (place, file) in incoming.manifest.files.iter().enumerate().rev() {
+        for (number, file) in incoming.manifest.files.iter().enumerate().rev() {
             // A file has its final name only after it was synced.
             if incoming.check(file).is_err() && !incoming.is_in_use(file, in_use)? {
-                missing.push((place, *file));
+                missing.push((number, *file));
             }
         }
         incoming.missing = missing;
@@ -80,7 +80,7 @@ impl IncomingTransfer {
     /// missing.
     pub fn next_missing(&self) -> Option<(usize, u64)> {
         let position = self.part.as_ref().map_or(0, |(_, position)| *position);
-        self.missing.last().map(|(place, _)| (*place, position))
+        self.missing.last().map(|(number, _)| (*number, position))
     }
 
     /// Adds the next missing bytes, as [`super::OutgoingTransfer::read`] returned them. After an error the file starts

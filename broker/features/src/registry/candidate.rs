@@ -295,8 +295,8 @@ fn numbered(metadata: &str, number: Option<i32>) -> String {
     json.to_string()
 }
 
-fn digest_of(digests: &[u8], place: usize) -> Option<&[u8]> {
-    digests.chunks(SHA256_OUTPUT_LEN).nth(place)
+fn digest_of(digests: &[u8], form: usize) -> Option<&[u8]> {
+    digests.chunks(SHA256_OUTPUT_LEN).nth(form)
 }
 
 fn sorted(mut references: Vec<Reference>) -> Vec<Reference> {

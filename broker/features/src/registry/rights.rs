@@ -123,14 +123,14 @@ impl Reader {
         schema_id: SchemaId,
     ) -> Result<(&'a str, i32, &'a StoredSchema), RegistryError> {
         let registry = &self.image.registry;
-        let mut places = match schema_id {
+        let mut candidates = match schema_id {
             SchemaId::Id(id) => vec![(context, id)],
             SchemaId::Guid(guid) => registry.ids_of(guid).collect(),
         };
-        places.sort_by_key(|(of, _)| *of != context);
+        candidates.sort_by_key(|(of, _)| *of != context);
 
         let mut hidden = None;
-        for (context, id) in places {
+        for (context, id) in candidates {
             let Some(schema) = registry.schema(context, id) else { continue };
             match self.visible_user(schema.holders()) {
                 Some(subject) => return self.require(Operation::Describe, subject).map(|()| (context, id, schema)),
@@ -138,12 +138,12 @@ impl Reader {
             }
         }
         let Some(holder) = hidden else {
-            let place = if matches!(schema_id, SchemaId::Id(_)) {
+            let in_context = if matches!(schema_id, SchemaId::Id(_)) {
                 format!(" in the context {context:?}")
             } else {
                 String::new()
             };
-            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {schema_id}{place}")));
+            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {schema_id}{in_context}")));
         };
         // This is for the audit log. The answer does not tell the name of a subject that the user may not see.
         drop(self.require(Operation::Describe, &holder.subject));

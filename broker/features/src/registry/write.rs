@@ -131,9 +131,9 @@ impl Writer {
         let deadline = Instant::now() + CONTROLLER_WAIT;
         let busy = || RegistryError::new(Code::TimedOut, format!("others keep changing {subject}: try again"));
         self.reader.catch_up().await;
-        let _turn = if self.reader.is_current {
-            let turn = timeout_at(deadline, shell.schemas.turn(subject).lock_owned()).await;
-            Some(turn.map_err(|_| busy())?)
+        let _subject_guard = if self.reader.is_current {
+            let guard = timeout_at(deadline, shell.schemas.subject_lock(subject).lock_owned()).await;
+            Some(guard.map_err(|_| busy())?)
         } else {
             None
         };

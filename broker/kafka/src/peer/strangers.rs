@@ -72,11 +72,11 @@ impl Strangers {
     /// that has sent nothing, then the oldest.
     fn least_likely_node(&self) -> Option<Arc<Stranger>> {
         let mut strangers: Vec<Arc<Stranger>> = self.admitted.iter().filter_map(Weak::upgrade).collect();
-        let mut places: BTreeMap<IpAddr, usize> = BTreeMap::new();
+        let mut counts: BTreeMap<IpAddr, usize> = BTreeMap::new();
         for stranger in &strangers {
-            *places.entry(stranger.address).or_default() += 1;
+            *counts.entry(stranger.address).or_default() += 1;
         }
-        let (address, count) = places.into_iter().max_by_key(|(_, count)| *count)?;
+        let (address, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
         if count > strangers.len() / 4 {
             strangers.retain(|stranger| stranger.address == address);
         }

@@ -32,7 +32,7 @@ use crate::api;
 use crate::api::request::response::Response;
 
 /// Bounds the memory that unknown clients can fill with large tokens.
-static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
+static LARGE_TOKEN_PERMITS: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 
 /// A login in progress: the client has chosen a mechanism.
 pub(super) struct StartedLogin {
@@ -132,7 +132,7 @@ pub(super) async fn log_in(
     for _ in 0..LOGIN_REQUESTS {
         let has_token = started.as_ref().is_some_and(|started| started.mechanism == SaslMechanism::OauthBearer);
         let limit = if has_token { TOKEN_REQUEST_BYTES } else { LOGIN_REQUEST_BYTES };
-        let (frame, _place) = read_frame(stream, limit).await?;
+        let (frame, _permit) = read_frame(stream, limit).await?;
         let reply = match started {
             Some(started) => started.next(shell, client, settings, frame).await,
             None => first_request(shell, client, settings, frame, &mut knows_versions),
@@ -228,7 +228,7 @@ async fn read_frame(
     let mut length = [0; LENGTH_BYTES];
     stream.read_exact(&mut length).await.map_err(handshake::failed)?;
     let length = checked_length(i32::from_be_bytes(length), limit).map_err(HandshakeError::Request)?;
-    let place = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PLACES.acquire().await.ok() } else { None };
+    let permit = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PERMITS.acquire().await.ok() } else { None };
 
     // The buffer grows with what arrives.
     let mut frame = Vec::new();
@@ -236,7 +236,7 @@ async fn read_frame(
     if frame.len() < length {
         return Err(HandshakeError::ByClient);
     }
-    Ok((BytesMut::from(&frame[..]), place))
+    Ok((BytesMut::from(&frame[..]), permit))
 }
 
 impl StartedLogin {

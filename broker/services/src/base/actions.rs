@@ -121,8 +121,8 @@ impl SharedSteps {
     }
 
     fn add_peer(&mut self, node_id: i32) {
-        if let Err(place) = self.peers.binary_search(&node_id) {
-            self.peers.insert(place, node_id);
+        if let Err(position) = self.peers.binary_search(&node_id) {
+            self.peers.insert(position, node_id);
         }
     }
 }

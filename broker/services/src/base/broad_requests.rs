@@ -54,13 +54,13 @@ impl BroadRequests {
     /// Runs the work once no other broad request is running. The work gets a memory permit for its response, and has to
     /// resize it.
     pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
-        let (_thread, memory) = self.turn(&self.thread, party).await;
+        let (_thread, memory) = self.acquire(&self.thread, party).await;
         tokio::task::block_in_place(|| work(memory))
     }
 
     /// Runs work that collects a list from all coordinators, once no other such work is running.
     pub async fn run_listing<F: Future>(&self, party: Party, work: impl FnOnce(Permit) -> F) -> F::Output {
-        let (_listing, memory) = self.turn(&self.listing, party).await;
+        let (_listing, memory) = self.acquire(&self.listing, party).await;
         work(memory).await
     }
 
@@ -72,7 +72,7 @@ impl BroadRequests {
         answer: impl FnOnce() -> Bytes,
     ) -> (Bytes, Permit) {
         let awaited = self.awaited_response(&question);
-        let (_thread, mut memory) = self.turn(&self.thread, party).await;
+        let (_thread, mut memory) = self.acquire(&self.thread, party).await;
         let response = awaited.get_or_init(|| {
             // Later requests may follow a change that this response misses, so they get a new one.
             self.shared_responses.lock().remove(&question);
@@ -97,13 +97,13 @@ impl BroadRequests {
     }
 
     /// Waits for a slot and for response memory, and never holds the slot while it waits for the memory.
-    async fn turn(&self, places: &Arc<Pool>, party: Party) -> (Permit, Permit) {
+    async fn acquire(&self, slots: &Arc<Pool>, party: Party) -> (Permit, Permit) {
         loop {
-            let place = places.take(party, 1).await;
+            let slot = slots.take(party, 1).await;
             if let Some(memory) = self.memory.try_take(party, BROAD_RESPONSE_BYTES) {
-                return (place, memory);
+                return (slot, memory);
             }
-            drop(place);
+            drop(slot);
             drop(self.memory.take(party, BROAD_RESPONSE_BYTES).await);
         }
     }

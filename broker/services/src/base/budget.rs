@@ -17,8 +17,8 @@ use tokio::time::{Instant, timeout};
 
 use super::descriptors::Descriptors;
 use super::limits::{
-    HEAVY_BYTES, HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, MEMORY_PER_CONNECTION, MEMORY_PER_HTTP_BODY,
-    OPERATOR_CONNECTIONS, PUSH_REQUESTS, REFUSAL_WARNING, REQUEST_BYTES, RESPONSE_BYTES, ROOM_CHECK, WIDE_READERS,
+    FREE_SLOT_CHECK, HEAVY_BYTES, HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, MEMORY_PER_CONNECTION, MEMORY_PER_HTTP_BODY,
+    OPERATOR_CONNECTIONS, PUSH_REQUESTS, REFUSAL_WARNING, REQUEST_BYTES, RESPONSE_BYTES, WIDE_READERS,
 };
 use super::memory::{self, available_bytes, scaled};
 use super::sharing::{Hold, Pool, Pools, Sizing};
@@ -166,7 +166,7 @@ impl Budget {
                 return socket;
             }
             // No socket may be closable yet.
-            drop(timeout(ROOM_CHECK, closed).await);
+            drop(timeout(FREE_SLOT_CHECK, closed).await);
         }
     }
 
@@ -207,7 +207,7 @@ impl Budget {
     /// Whether a new client connection waits for a free slot. Connections that are never idle then have to close after
     /// a response.
     pub fn is_crowded(&self) -> bool {
-        self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * ROOM_CHECK)
+        self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * FREE_SLOT_CHECK)
     }
 
     /// Notes that a connection was closed for lack of memory. That frees memory, so the next measurement may show no shortage.

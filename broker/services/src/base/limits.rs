@@ -74,7 +74,7 @@ pub(crate) const CLIENT_SOFTWARES: usize = 64;
 pub(crate) const HTTP_REQUESTS: usize = 10_000;
 pub(crate) const IDLE_HTTP_CONNECTIONS: usize = 2048;
 /// How often a new connection that waits for a slot checks whether another has become closable.
-pub(crate) const ROOM_CHECK: Duration = Duration::from_millis(10);
+pub(crate) const FREE_SLOT_CHECK: Duration = Duration::from_millis(10);
 /// How long a caller may hold memory without progress while another waits for memory.
 pub const SHORTAGE_STALL: Duration = Duration::from_secs(2);
 /// How often to check whether another caller waits for the memory of a stalled one.

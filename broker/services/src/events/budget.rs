@@ -24,13 +24,13 @@ struct EventCounts {
 
 impl EventBudget {
     /// Counts an event, and returns whether to keep it.
-    pub(super) fn admit(&mut self, event: &Event, has_room: bool, now: Instant) -> bool {
+    pub(super) fn admit(&mut self, event: &Event, fits_queue: bool, now: Instant) -> bool {
         self.since.get_or_insert(now);
         let counts = self.kinds.entry(event.message.clone()).or_default();
         let host = event.host();
         let is_warning_about_host = !host.is_empty() && event.level != Level::INFO.as_str();
         let limit = if is_warning_about_host { WARNINGS_OF_A_HOST } else { EVENTS_OF_A_HOST };
-        let is_admitted = has_room
+        let is_admitted = fits_queue
             && counts.admitted < EVENTS_OF_A_KIND
             && counts.by_host.get(host).is_none_or(|count| *count < limit);
         if is_admitted {

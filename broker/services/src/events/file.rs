@@ -121,8 +121,8 @@ impl EventFile {
 /// most frequent hosts: a noisy client displaces only its own events.
 fn thinned(mut events: Vec<Event>, bytes: u64) -> Vec<Event> {
     events.reverse();
-    take_turns(&mut events, |event| (event.message.clone(), event.host().to_owned()));
-    take_turns(&mut events, |event| event.message.clone());
+    interleave(&mut events, |event| (event.message.clone(), event.host().to_owned()));
+    interleave(&mut events, |event| event.message.clone());
     let mut used = 0;
     events.retain(|event| {
         used += event.line().len() as u64;
@@ -133,14 +133,14 @@ fn thinned(mut events: Vec<Event>, bytes: u64) -> Vec<Event> {
 }
 
 /// Reorders events: the first of each key, then the second of each key, and so on.
-fn take_turns<K: Eq + Hash>(events: &mut Vec<Event>, key: impl Fn(&Event) -> K) {
+fn interleave<K: Eq + Hash>(events: &mut Vec<Event>, key: impl Fn(&Event) -> K) {
     let mut counts: HashMap<K, usize> = HashMap::new();
-    let mut turns: Vec<(usize, Event)> = Vec::with_capacity(events.len());
+    let mut ranked: Vec<(usize, Event)> = Vec::with_capacity(events.len());
     for event in events.drain(..) {
         let count = counts.entry(key(&event)).or_default();
-        turns.push((*count, event));
+        ranked.push((*count, event));
         *count += 1;
     }
-    turns.sort_by_key(|(turn, _)| *turn);
-    events.extend(turns.into_iter().map(|(_, event)| event));
+    ranked.sort_by_key(|(rank, _)| *rank);
+    events.extend(ranked.into_iter().map(|(_, event)| event));
 }

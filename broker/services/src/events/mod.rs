@@ -49,8 +49,8 @@ impl EventLog {
     /// Takes an event. If there are too many like it, only counts it.
     pub fn record(&self, event: Event) {
         let mut queue = self.queue.lock();
-        let has_room = queue.events.len() < QUEUED_EVENTS;
-        if queue.budget.admit(&event, has_room, Instant::now()) {
+        let fits_queue = queue.events.len() < QUEUED_EVENTS;
+        if queue.budget.admit(&event, fits_queue, Instant::now()) {
             queue.events.push(event);
             self.changed.notify_one();
         }

@@ -15,4 +15,4 @@ pub const RESERVATION_WAIT: Duration = Duration::from_secs(1);
 /// other's attempts.
 pub(super) const RESERVATION_PAUSE_MS: u64 = 40;
 /// The log reports that a prefix is no longer full once its use falls below this percentage of its limit (hysteresis).
-pub(super) const REPORTED_ROOM_PERCENT: u64 = 75;
+pub(super) const RECOVERED_PERCENT: u64 = 75;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use highwater_common::prefix_limits::warning;
 use highwater_protocol::limit::{Amount, Fullness};
 
-use super::limits::REPORTED_ROOM_PERCENT;
+use super::limits::RECOVERED_PERCENT;
 use super::used;
 use crate::shell::Shell;
 
@@ -30,7 +30,7 @@ impl Reports {
                 {
                     tracing::warn!(prefix = limits.prefix, used, limit, "{warning}");
                 }
-                if used >= limit / 100 * REPORTED_ROOM_PERCENT {
+                if used >= limit / 100 * RECOVERED_PERCENT {
                     self.0.insert(key, fullness.max(logged));
                 } else if logged > Fullness::Low {
                     tracing::info!(

@@ -61,7 +61,7 @@ pub struct Queues {
     /// The last id that was given to a lock holder or a waiter.
     last_number: AtomicU64,
     /// Counts the requests that take records, so that each starts at another partition.
-    turns: AtomicUsize,
+    rotations: AtomicUsize,
     /// Limits how many tasks scan many queues at the same time.
     looks: Arc<Pool>,
     pub sessions: ShareSessions,
@@ -77,7 +77,7 @@ impl Queues {
         Self {
             services,
             last_number: AtomicU64::default(),
-            turns: AtomicUsize::default(),
+            rotations: AtomicUsize::default(),
             looks: pools.add("queue_looks", QUEUE_LOOKERS, Hold::Brief),
             sessions: ShareSessions::default(),
             watches: Watches::default(),
@@ -89,7 +89,7 @@ impl Queues {
     /// Lets other work run before a task scans more queues. Yielding alone is not enough: a thousand such tasks would
     /// each run between two steps of any other request.
     pub async fn wait_for_next_looks(&self, party: Party) {
-        let _turn = self.looks.take(party, 1).await;
+        let _permit = self.looks.take(party, 1).await;
         tokio::task::yield_now().await;
     }
 
@@ -99,8 +99,8 @@ impl Queues {
 
     /// Returns a pseudo-random number that chooses a request's first partition. It spreads evenly, however many clients
     /// alternate.
-    pub fn next_turn(&self) -> usize {
-        self.turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
+    pub fn next_rotation(&self) -> usize {
+        self.rotations.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
     }
 
     fn new_number(&self) -> u64 {

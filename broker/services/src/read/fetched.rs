@@ -58,7 +58,7 @@ struct Offsets {
 struct FetchedPartition {
     request: PartitionRequest,
     /// The partition's position in the round-robin order.
-    turn: u64,
+    rank: u64,
     replica: Option<Weak<dyn Partition>>,
     watch: Option<Arc<Watch>>,
     /// The offsets of the last read, while the partition is read to its end and need not be read again.
@@ -74,7 +74,7 @@ pub struct FetchedPartitions {
     free_slots: Vec<usize>,
     by_topic: BTreeMap<(Arc<str>, Uuid), BTreeMap<i32, usize>>,
     topic_bytes: usize,
-    next_turn: u64,
+    next_rank: u64,
     /// The slots of the partitions that have to be read. May include free slots.
     due: Vec<usize>,
     /// The slots of idle partitions whose current offsets the consumer does not know. May include others.
@@ -92,7 +92,7 @@ impl FetchedPartitions {
             free_slots: Vec::new(),
             by_topic: BTreeMap::new(),
             topic_bytes: 0,
-            next_turn: 0,
+            next_rank: 0,
             due: Vec::new(),
             unsent: Vec::new(),
             basis: None,
@@ -188,7 +188,7 @@ impl FetchedPartitions {
                 results.push((slot, offsets.without_records(partition.request.partition, isolation)));
             }
         }
-        results.sort_by_key(|(slot, _)| self.get(*slot).turn);
+        results.sort_by_key(|(slot, _)| self.get(*slot).rank);
 
         let mut topics: Vec<FetchableTopicResponse> = Vec::new();
         for (slot, data) in results {
@@ -214,8 +214,8 @@ impl FetchedPartitions {
     fn note_sent(&mut self, slot: usize, data: &PartitionData) -> bool {
         let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
         if has_records {
-            self.get_mut(slot).turn = self.next_turn;
-            self.next_turn += 1;
+            self.get_mut(slot).rank = self.next_rank;
+            self.next_rank += 1;
         }
         let offsets = Offsets::of(data);
         let known = std::mem::replace(&mut self.get_mut(slot).sent, (data.error_code == 0).then_some(offsets));
@@ -224,13 +224,13 @@ impl FetchedPartitions {
 
     /// Adds the partitions of a request's topics. Those of a topic that is named twice stay together.
     fn add_topics(&mut self, topics: &[FetchTopic]) {
-        let mut first_places = BTreeMap::new();
+        let mut first_positions = BTreeMap::new();
         let mut ordered = Vec::with_capacity(topics.len());
         for topic in topics.iter().filter(|topic| !topic.partitions.is_empty()) {
-            let place = *first_places.entry((&topic.topic, topic.topic_id)).or_insert(ordered.len());
-            ordered.push((place, topic));
+            let position = *first_positions.entry((&topic.topic, topic.topic_id)).or_insert(ordered.len());
+            ordered.push((position, topic));
         }
-        ordered.sort_by_key(|(place, _)| *place);
+        ordered.sort_by_key(|(position, _)| *position);
         for (_, topic) in ordered {
             self.add_topic(topic);
         }
@@ -256,9 +256,9 @@ impl FetchedPartitions {
             }
             match &mut self.slots[slot] {
                 Some(known) => known.request = request,
-                free => *free = Some(FetchedPartition::new(request, self.next_turn)),
+                free => *free = Some(FetchedPartition::new(request, self.next_rank)),
             }
-            self.next_turn += 1;
+            self.next_rank += 1;
             self.due.push(slot);
         }
     }
@@ -277,9 +277,9 @@ impl FetchedPartitions {
     }
 
     fn order_due(&mut self) {
-        let turn = |slot: &usize| self.slots[*slot].as_ref().map(|partition| partition.turn);
-        self.due.retain(|slot| turn(slot).is_some());
-        self.due.sort_unstable_by_key(turn);
+        let rank = |slot: &usize| self.slots[*slot].as_ref().map(|partition| partition.rank);
+        self.due.retain(|slot| rank(slot).is_some());
+        self.due.sort_unstable_by_key(rank);
         self.due.dedup();
     }
 
@@ -322,8 +322,8 @@ impl Basis {
 }
 
 impl FetchedPartition {
-    fn new(request: PartitionRequest, turn: u64) -> Self {
-        Self { request, turn, replica: None, watch: None, resting: None, sent: None }
+    fn new(request: PartitionRequest, rank: u64) -> Self {
+        Self { request, rank, replica: None, watch: None, resting: None, sent: None }
     }
 
     fn unsent_offsets(&self) -> Option<Offsets> {

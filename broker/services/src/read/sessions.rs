@@ -97,7 +97,7 @@ impl Sessions {
 
     /// Ends the sessions for which there is no memory any more.
     pub fn fit_to_memory(&self) {
-        self.0.write().make_room(0, 0);
+        self.0.write().evict_for(0, 0);
     }
 
     /// Starts, continues or ends the session that a fetch request names. `by_id` says whether the request's version has
@@ -141,7 +141,7 @@ impl Sessions {
 
         let bytes_before = std::mem::replace(&mut session.lock().bytes, partitions.bytes());
         if partitions.bytes() > bytes_before {
-            self.0.write().make_room(0, 0);
+            self.0.write().evict_for(0, 0);
         }
         Ok(SessionRequest { session_id: request.session_id, partitions, session: Some(session) })
     }
@@ -171,7 +171,7 @@ impl SessionTable {
             return;
         }
 
-        self.make_room(1, bytes);
+        self.evict_for(1, bytes);
         let session = Arc::new(Mutex::new(FetchSession { epoch: 1, by_id, partitions: None, used: now, bytes, owner }));
         request.session_id = self.draw_id();
         request.session = Some(Arc::clone(&session));
@@ -179,7 +179,7 @@ impl SessionTable {
     }
 
     /// Ends the least recently used sessions, until `more` sessions of this cost fit.
-    fn make_room(&mut self, more: usize, cost: usize) {
+    fn evict_for(&mut self, more: usize, cost: usize) {
         let mut held = self.held_bytes();
         let max_bytes = max_cache_bytes(held, SESSION_BYTES);
         while self.sessions.len() + more > self.max_sessions || held + cost > max_bytes {

@@ -20,11 +20,12 @@ pub(super) struct Undecoded {
     pub(super) end: i64,
 }
 
-/// Takes batches until they fill `room`, and checks their records from the position on. Returns them with the offset after
-/// the last batch and that batch's epoch. A bad batch is an error only once all records before it were taken.
+/// Takes batches until they fill `free_bytes`, and checks their records from the position on. Returns them with the
+/// offset after the last batch and that batch's epoch. A bad batch is an error only once all records before it were
+/// taken.
 pub(super) fn decode_records(
     Undecoded { requested, set, aborted, .. }: &mut Undecoded,
-    mut room: usize,
+    mut free_bytes: usize,
     limit: usize,
     buffers: &mut Buffers,
 ) -> Result<(VecDeque<ConsumerBatch>, i64, i32)> {
@@ -32,7 +33,7 @@ pub(super) fn decode_records(
     let mut batches = VecDeque::new();
     let mut next = requested.position;
     let mut leader_epoch = requested.leader_epoch;
-    while !set.is_empty() && room > 0 {
+    while !set.is_empty() && free_bytes > 0 {
         let batch = match Batch::split_off(set) {
             Ok(batch) => batch,
             // A response may end in the middle of a batch.
@@ -61,7 +62,7 @@ pub(super) fn decode_records(
         next = next.max(header.next_offset().0);
         leader_epoch = header.leader_epoch;
         if let Some(batch) = batch.filter(|batch| !batch.is_empty()) {
-            room = room.saturating_sub(batch.memory_bytes());
+            free_bytes = free_bytes.saturating_sub(batch.memory_bytes());
             batches.push_back(batch);
         }
     }

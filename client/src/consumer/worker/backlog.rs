@@ -43,7 +43,7 @@ impl Job {
 pub(super) struct Backlog {
     partitions: BTreeMap<usize, PartitionJobs>,
     /// The partitions with ready jobs, each once, in round-robin order.
-    turns: VecDeque<usize>,
+    ready_slots: VecDeque<usize>,
     next_number: u64,
     waiting: Amount,
 }
@@ -95,7 +95,7 @@ impl Backlog {
         self.partitions.insert(slot, PartitionJobs { end: watch::Sender::new(NO_END), ..PartitionJobs::default() });
     }
 
-    pub(super) fn has_room(&self, slot: usize) -> bool {
+    pub(super) fn accepts_more(&self, slot: usize) -> bool {
         let Some(jobs) = self.partitions.get(&slot) else { return false };
         (self.waiting.fits(1) || jobs.waiting.fits(self.partitions.len())) && *jobs.end.borrow() == NO_END
     }
@@ -120,7 +120,7 @@ impl Backlog {
     }
 
     pub(super) fn start_next(&mut self, now: Instant) -> Option<Job> {
-        let slot = self.turns.pop_front()?;
+        let slot = self.ready_slots.pop_front()?;
         let jobs = self.jobs_of(slot);
         let (_, job) = jobs.ready.pop_first().expect("only a partition with ready jobs has a turn");
         let bytes = size(&job.record);
@@ -128,7 +128,7 @@ impl Backlog {
         jobs.running.insert(job.number, now);
         jobs.last_started = jobs.last_started.max(job.number);
         if !jobs.ready.is_empty() {
-            self.turns.push_back(slot);
+            self.ready_slots.push_back(slot);
         }
         self.waiting.remove(bytes);
         Some(*job)
@@ -210,7 +210,7 @@ impl Backlog {
             self.waiting.remove(bytes);
         }
         if jobs.ready.is_empty() {
-            self.turns.retain(|turn| *turn != slot);
+            self.ready_slots.retain(|ready_slot| *ready_slot != slot);
         }
     }
 
@@ -219,7 +219,7 @@ impl Backlog {
         let ready = &mut self.jobs_of(slot).ready;
         ready.insert(job.number, Box::new(job));
         if ready.len() == 1 {
-            self.turns.push_back(slot);
+            self.ready_slots.push_back(slot);
         }
     }
 

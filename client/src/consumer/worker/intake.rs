@@ -78,7 +78,7 @@ impl Intake {
     }
 
     /// Frees half of a full buffer if some partition has nothing in it. A single fetch can fill it when decompressed.
-    pub(super) fn make_room(&mut self) {
+    pub(super) fn evict_if_full(&mut self) {
         let is_full = self.shared.buffered.load(Ordering::Acquire) >= self.buffer_bytes;
         if !is_full || self.evicted_at.elapsed() < EVICTION_INTERVAL || !self.has_starved_partition() {
             return;

@@ -197,7 +197,7 @@ impl Worker {
         // A worker that reads nothing because its calls are slow stays in the group.
         self.consumer.shared.note_poll(Instant::now(), false);
         if self.tasks.len() < self.handler.concurrency {
-            self.intake.make_room();
+            self.intake.evict_if_full();
         }
     }
 
@@ -217,7 +217,7 @@ impl Worker {
 
     fn fill_backlog(&mut self, slot: usize) {
         while !self.is_stopping
-            && self.backlog.has_room(slot)
+            && self.backlog.accepts_more(slot)
             && let Some(record) = self.intake.next_record(slot)
         {
             self.has_new_partition |= self.without_records.remove(&slot);

@@ -11,8 +11,8 @@ pub(super) fn assign(members: &[Subscriber], counts: &Counts) -> Assignments {
             continue;
         }
         for partition in 0..*count {
-            let in_turn = members.iter().enumerate().cycle().skip(at).take(members.len());
-            let Some((found, taker)) = in_turn.into_iter().find(|(_, member)| member.wants(topic)) else { break };
+            let rotated = members.iter().enumerate().cycle().skip(at).take(members.len());
+            let Some((found, taker)) = rotated.into_iter().find(|(_, member)| member.wants(topic)) else { break };
             assigned.entry(taker.id.clone()).or_default().insert(TopicPartition::new(topic.clone(), partition));
             at = (found + 1) % members.len();
         }

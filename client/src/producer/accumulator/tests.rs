@@ -232,7 +232,7 @@ fn a_batch_that_is_too_large_is_split() {
     let offsets: Vec<i64> =
         deliveries.iter_mut().map(|one| one.now_or_never().expect("done").expect("written").offset).collect();
     assert_eq!(offsets, [10, 11, 12, 13]);
-    assert_eq!(accumulator.ledger.room.available_permits(), 4 * RecordRef::new("t").value("a").size());
+    assert_eq!(accumulator.ledger.buffer_space.available_permits(), 4 * RecordRef::new("t").value("a").size());
 }
 
 #[test]
@@ -290,20 +290,20 @@ fn possibly_written_batch(now: Instant) -> (Accumulator, Delivery) {
 #[test]
 fn a_later_rejection_leaves_a_record_possibly_written() {
     let now = Instant::now();
-    let is_doubted =
+    let is_possibly_written =
         |delivery: Delivery| delivery.now_or_never().expect("done").expect_err("the record fails").possibly_written();
     let (mut accumulator, delivery) = possibly_written_batch(now);
     accumulator.expire(later(now, 10_000));
-    assert!(is_doubted(delivery));
+    assert!(is_possibly_written(delivery));
     let (mut accumulator, delivery) = possibly_written_batch(now);
     take(&mut accumulator, later(now, 400));
     accumulator.handle_outcome(&partition_zero(), 1, rejected(ErrorCode::TopicAuthorizationFailed), later(now, 400));
-    assert!(is_doubted(delivery));
+    assert!(is_possibly_written(delivery));
     let (mut accumulator, delivery) = possibly_written_batch(now);
     take(&mut accumulator, later(now, 400));
     accumulator.handle_outcome(&partition_zero(), 1, rejected(ErrorCode::MessageTooLarge), later(now, 400));
     accumulator.expire(later(now, 10_000));
-    assert!(is_doubted(delivery), "splitting a batch keeps it possibly written");
+    assert!(is_possibly_written(delivery), "splitting a batch keeps it possibly written");
 }
 
 #[test]

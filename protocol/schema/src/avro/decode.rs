@@ -71,7 +71,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
                 "{count} bytes are left after the last value; check that the record was written with this schema"
             )));
         }
-        self.check_room(0)
+        self.check_output_limit(0)
     }
 
     fn value(&mut self, id: TypeId, depth: usize) -> Result<(), Mismatch> {
@@ -108,7 +108,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
             Kind::Map(values) => self.entries(*values, depth + 1)?,
             Kind::Union(_) => unreachable!("the parser rejects a union in a union"),
         }
-        self.check_room(0)
+        self.check_output_limit(0)
     }
 
     fn wrapped(&mut self, branch: TypeId, depth: usize) -> Result<(), Mismatch> {
@@ -118,7 +118,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
         self.put(b":");
         self.value(branch, depth).map_err(|mismatch| mismatch.in_entry(&label))?;
         self.put(b"}");
-        self.check_room(0)
+        self.check_output_limit(0)
     }
 
     fn fields(&mut self, record: &Record, depth: usize) -> Result<(), Mismatch> {
@@ -157,7 +157,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
     fn repeat(&mut self, item_start: usize, count: usize) -> Result<(), Mismatch> {
         let item_bytes = self.json_bytes() - item_start;
         let all_bytes = count.saturating_mul(item_bytes + 1);
-        self.check_room(all_bytes)?;
+        self.check_output_limit(all_bytes)?;
         if !PRINTS {
             self.unprinted_bytes += all_bytes;
             return Ok(());
@@ -296,7 +296,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
 
     fn print_base64(&mut self, bytes: &[u8]) -> Result<(), Mismatch> {
         let length = bytes.len().div_ceil(3) * 4;
-        self.check_room(length)?;
+        self.check_output_limit(length)?;
         self.put(b"\"");
         if PRINTS {
             let start = self.out.len();
@@ -329,7 +329,7 @@ impl<'a, 'out, const PRINTS: bool> Decoder<'a, 'out, PRINTS> {
         self.out.len() - self.start + self.unprinted_bytes
     }
 
-    fn check_room(&self, more_bytes: usize) -> Result<(), Mismatch> {
+    fn check_output_limit(&self, more_bytes: usize) -> Result<(), Mismatch> {
         if self.json_bytes().saturating_add(more_bytes) > limits::JSON_BYTES { Err(too_large()) } else { Ok(()) }
     }
 }

@@ -54,7 +54,7 @@ pub(super) enum Draft {
 
 /// A schema or subschema in its document.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct Location<'a> {
     pub json: &'a Json,
     pub document: &'a Document<'a>,
     pub draft: Draft,
@@ -73,10 +73,10 @@ pub(super) enum Unresolved<'a> {
 #[derive(Default)]
 pub(super) struct Index<'a> {
     /// All subschemas of the documents, starting with the schema itself.
-    pub places: Vec<Place<'a>>,
-    by_address: HashMap<*const Json, Place<'a>>,
+    pub locations: Vec<Location<'a>>,
+    by_address: HashMap<*const Json, Location<'a>>,
     /// The schema resources (documents and subschemas with an `$id`), each with its URI.
-    resources: Vec<(String, Place<'a>)>,
+    resources: Vec<(String, Location<'a>)>,
     /// The references, by their names as they are written.
     by_name: HashMap<&'a str, usize>,
     /// The resources, by their document and their `$id`.
@@ -85,7 +85,7 @@ pub(super) struct Index<'a> {
     by_uri: Candidates,
     /// The resources by the names of references, resolved against the `$id` of the schema itself.
     beside_the_schema: Candidates,
-    anchors: HashMap<(usize, &'a str), Place<'a>>,
+    anchors: HashMap<(usize, &'a str), Location<'a>>,
     /// The schemas with each `$dynamicAnchor`. `$recursiveAnchor` has the empty name.
     dynamic_anchors: HashMap<&'a str, HashSet<*const Json>>,
     /// An index of the members of objects that JSON pointers have passed through, since `$defs` may be long.
@@ -121,8 +121,8 @@ impl Document<'_> {
     }
 }
 
-impl Place<'_> {
-    fn differs_from(self, other: Place<'_>) -> bool {
+impl Location<'_> {
+    fn differs_from(self, other: Location<'_>) -> bool {
         self.document.text_id != other.document.text_id || self.json.position != other.json.position
     }
 }
@@ -151,14 +151,14 @@ impl<'a> Index<'a> {
         let mut index = Index::default();
         for document in documents {
             let name = document.name.unwrap_or_default().trim_end_matches('#');
-            let start = Place { json: &document.json, document, draft: Draft::Unstated, resource: 0 };
-            let place = index.add_resource(join("", name), start)?;
-            index.scan(place)?;
+            let start = Location { json: &document.json, document, draft: Draft::Unstated, resource: 0 };
+            let location = index.add_resource(join("", name), start)?;
+            index.scan(location)?;
 
-            let own = index.by_address[&ptr::from_ref(place.json)].resource;
+            let own = index.by_address[&ptr::from_ref(location.json)].resource;
             index.by_name.insert(name, own);
             add_candidate(&mut index.by_uri, join("", name), own, &index.resources);
-            let beside_the_schema = join(&index.resources[index.places[0].resource].0, name);
+            let beside_the_schema = join(&index.resources[index.locations[0].resource].0, name);
             add_candidate(&mut index.beside_the_schema, beside_the_schema, own, &index.resources);
         }
         Ok(index)
@@ -166,38 +166,38 @@ impl<'a> Index<'a> {
 
     /// Returns the location of `json`, which is within `outer`. A pointer may lead to a schema under an unknown
     /// keyword.
-    pub(super) fn place(&self, json: &'a Json, outer: Place<'a>) -> Place<'a> {
-        self.by_address.get(&ptr::from_ref(json)).copied().unwrap_or(Place { json, ..outer })
+    pub(super) fn location(&self, json: &'a Json, outer: Location<'a>) -> Location<'a> {
+        self.by_address.get(&ptr::from_ref(json)).copied().unwrap_or(Location { json, ..outer })
     }
 
-    pub(super) fn resolve(&mut self, from: Place<'a>, reference: &'a str) -> Result<Place<'a>, Unresolved<'a>> {
+    pub(super) fn resolve(&mut self, from: Location<'a>, reference: &'a str) -> Result<Location<'a>, Unresolved<'a>> {
         let (uri, fragment) = reference.split_once('#').unwrap_or((reference, ""));
         let resource = if uri.is_empty() { from.resource } else { self.resource(from, uri)? };
 
         let fragment = percent_decode_str(fragment).decode_utf8_lossy();
         if !fragment.is_empty() && !fragment.starts_with('/') {
-            let anchors: &HashMap<(usize, &str), Place<'a>> = &self.anchors;
+            let anchors: &HashMap<(usize, &str), Location<'a>> = &self.anchors;
             return anchors.get(&(resource, &*fragment)).copied().ok_or(Unresolved::Fragment);
         }
-        let mut place = self.resources[resource].1;
+        let mut location = self.resources[resource].1;
         for key in fragment.split('/').skip(1) {
             let key = key.replace("~1", "/").replace("~0", "~");
-            let json = self.child(place.json, &key).ok_or(Unresolved::Fragment)?;
-            place = self.place(json, place);
+            let json = self.child(location.json, &key).ok_or(Unresolved::Fragment)?;
+            location = self.location(json, location);
         }
-        Ok(place)
+        Ok(location)
     }
 
     /// Returns where a dynamic reference leads that statically resolves to `target`. `None` if that depends on the
     /// dynamic scope.
-    pub(super) fn dynamic_target(&self, target: Place<'a>, reference: &str) -> Option<Place<'a>> {
+    pub(super) fn dynamic_target(&self, target: Location<'a>, reference: &str) -> Option<Location<'a>> {
         let name = reference.split_once('#').map_or("", |(_, fragment)| fragment);
         let Some(anchored) = self.dynamic_anchors.get(name) else { return Some(target) };
         if !anchored.contains(&ptr::from_ref(target.json)) {
             return Some(target);
         }
 
-        if let Some(outermost) = self.anchors.get(&(self.places[0].resource, name))
+        if let Some(outermost) = self.anchors.get(&(self.locations[0].resource, name))
             && anchored.contains(&ptr::from_ref(outermost.json))
         {
             return Some(*outermost);
@@ -206,12 +206,12 @@ impl<'a> Index<'a> {
     }
 
     /// The resource that `uri` means, if all that it could mean are the same.
-    fn resource(&self, from: Place<'a>, uri: &'a str) -> Result<usize, Unresolved<'a>> {
+    fn resource(&self, from: Location<'a>, uri: &'a str) -> Result<usize, Unresolved<'a>> {
         let candidates = self.candidates(from, uri);
         let first = *candidates.first().ok_or(Unresolved::Document(uri))?;
-        let place = self.resources[first].1;
-        match candidates.iter().map(|other| self.resources[*other].1).find(|other| other.differs_from(place)) {
-            Some(other) => Err(Unresolved::Ambiguous([place.document, other.document])),
+        let location = self.resources[first].1;
+        match candidates.iter().map(|other| self.resources[*other].1).find(|other| other.differs_from(location)) {
+            Some(other) => Err(Unresolved::Ambiguous([location.document, other.document])),
             None => Ok(first),
         }
     }
@@ -219,7 +219,7 @@ impl<'a> Index<'a> {
     /// Returns the resources that `uri` may mean. The references of all levels are in one list, and each name is
     /// relative to the document that chose it. So a name as it is written says more than a path that is computed from
     /// another name. Only an absolute URI says as much.
-    fn candidates(&self, from: Place<'a>, uri: &str) -> Vec<usize> {
+    fn candidates(&self, from: Location<'a>, uri: &str) -> Vec<usize> {
         let resolved = join(&self.resources[from.resource].0, uri);
         let all = |candidates: &Candidates, uri: &str| candidates.get(uri).cloned().unwrap_or_default();
         let absolute = if has_scheme(&resolved) { all(&self.by_uri, &resolved) } else { Vec::new() };
@@ -248,24 +248,24 @@ impl<'a> Index<'a> {
         by_key.get(key).copied()
     }
 
-    fn add_resource(&mut self, uri: String, mut place: Place<'a>) -> Result<Place<'a>, SchemaError> {
+    fn add_resource(&mut self, uri: String, mut location: Location<'a>) -> Result<Location<'a>, SchemaError> {
         if uri.len() > limits::URI_BYTES {
             let message = format!("{:?} has more than {} bytes; make it shorter", short(&uri), limits::URI_BYTES);
-            return Err(place.document.error(place.json, message));
+            return Err(location.document.error(location.json, message));
         }
         if self.resources.len() == limits::URIS {
             let message = format!("there are more than {} references and $ids; remove some", limits::URIS);
-            return Err(place.document.error(place.json, message));
+            return Err(location.document.error(location.json, message));
         }
-        place.resource = self.resources.len();
-        place.draft = declared_draft(place);
-        self.resources.push((uri, place));
-        Ok(place)
+        location.resource = self.resources.len();
+        location.draft = declared_draft(location);
+        self.resources.push((uri, location));
+        Ok(location)
     }
 
-    fn scan(&mut self, outer: Place<'a>) -> Result<(), SchemaError> {
-        let place = self.add(outer)?;
-        for (keyword, value) in place.json.as_object().unwrap_or_default() {
+    fn scan(&mut self, outer: Location<'a>) -> Result<(), SchemaError> {
+        let location = self.add(outer)?;
+        for (keyword, value) in location.json.as_object().unwrap_or_default() {
             let children = match &value.value {
                 Value::Object(members) if WITH_NAMED_SCHEMAS.contains(&keyword.as_str()) => {
                     members.iter().map(|(_, json)| json).collect()
@@ -275,51 +275,51 @@ impl<'a> Index<'a> {
                 _ => vec![value],
             };
             for json in children.into_iter().filter(|json| json.as_object().is_some()) {
-                self.scan(Place { json, ..place })?;
+                self.scan(Location { json, ..location })?;
             }
         }
         Ok(())
     }
 
     /// Notes the `$id` and the anchors of one schema.
-    fn add(&mut self, mut place: Place<'a>) -> Result<Place<'a>, SchemaError> {
-        let text = |keyword| place.json.get(keyword).and_then(Json::as_str);
-        let id_keyword = if declared_draft(place) == Draft::V4 { "id" } else { "$id" };
+    fn add(&mut self, mut location: Location<'a>) -> Result<Location<'a>, SchemaError> {
+        let text = |keyword| location.json.get(keyword).and_then(Json::as_str);
+        let id_keyword = if declared_draft(location) == Draft::V4 { "id" } else { "$id" };
         let id = text(id_keyword).unwrap_or_default();
         let (uri, fragment) = id.split_once('#').unwrap_or((id, ""));
-        let anchors = [Some(fragment).filter(|name| !name.is_empty()), text("$anchor"), dynamic_anchor(place.json)];
+        let anchors = [Some(fragment).filter(|name| !name.is_empty()), text("$anchor"), dynamic_anchor(location.json)];
 
         // At the top, authors mean the `$id` even beside a `$ref`.
-        let is_ignored = place.draft.ignores_siblings_of_ref()
+        let is_ignored = location.draft.ignores_siblings_of_ref()
             && text("$ref").is_some()
-            && !ptr::eq(place.json, &place.document.json);
+            && !ptr::eq(location.json, &location.document.json);
         if !uri.is_empty() && !is_ignored {
-            let uri = join(&self.resources[place.resource].0, uri);
-            place = self.add_resource(uri.clone(), place)?;
-            self.by_own_id.entry((ptr::from_ref(&place.document.json), uri.clone())).or_insert(place.resource);
-            add_candidate(&mut self.by_uri, uri, place.resource, &self.resources);
+            let uri = join(&self.resources[location.resource].0, uri);
+            location = self.add_resource(uri.clone(), location)?;
+            self.by_own_id.entry((ptr::from_ref(&location.document.json), uri.clone())).or_insert(location.resource);
+            add_candidate(&mut self.by_uri, uri, location.resource, &self.resources);
         }
         for name in anchors.into_iter().flatten() {
-            self.anchors.entry((place.resource, name)).or_insert(place);
+            self.anchors.entry((location.resource, name)).or_insert(location);
         }
-        if let Some(name) = dynamic_anchor(place.json) {
-            self.dynamic_anchors.entry(name).or_default().insert(place.json);
+        if let Some(name) = dynamic_anchor(location.json) {
+            self.dynamic_anchors.entry(name).or_default().insert(location.json);
         }
-        self.by_address.insert(place.json, place);
-        self.places.push(place);
-        Ok(place)
+        self.by_address.insert(location.json, location);
+        self.locations.push(location);
+        Ok(location)
     }
 }
 
-fn add_candidate(candidates: &mut Candidates, uri: String, resource: usize, resources: &[(String, Place<'_>)]) {
+fn add_candidate(candidates: &mut Candidates, uri: String, resource: usize, resources: &[(String, Location<'_>)]) {
     let known = candidates.entry(uri).or_default();
     if known.len() < 2 && known.iter().all(|other| resources[*other].1.differs_from(resources[resource].1)) {
         known.push(resource);
     }
 }
 
-fn declared_draft(place: Place<'_>) -> Draft {
-    place.json.get("$schema").and_then(Json::as_str).and_then(Draft::from_uri).unwrap_or(place.draft)
+fn declared_draft(location: Location<'_>) -> Draft {
+    location.json.get("$schema").and_then(Json::as_str).and_then(Draft::from_uri).unwrap_or(location.draft)
 }
 
 fn dynamic_anchor(json: &Json) -> Option<&str> {

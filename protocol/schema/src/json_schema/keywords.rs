@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Number;
 
-use super::documents::{Document, Draft, Index, Place, Unresolved};
+use super::documents::{Document, Draft, Index, Location, Unresolved};
 use super::graph::{ABSENT, Graph, Id, Kind, Limit, Node, Rule};
 use super::pattern::{Pattern, Patterns};
 use super::printed;
@@ -68,22 +68,22 @@ const KEYWORDS: [(&str, Draft); 45] = {
 pub(super) fn read<'a>(documents: &'a [Document<'a>], checks: Checks) -> Result<Graph, SchemaError> {
     let mut builder = Builder::new(documents, checks)?;
     let root = builder.read_all(checks == Checks::All)?;
-    if let Some((place, json, name)) = builder.missing.first() {
+    if let Some((location, json, name)) = builder.missing.first() {
         let name = short(name);
         let message =
             format!("$ref points to {name:?}, and URLs and files are never opened; add a reference named {name:?}");
-        return Err(place.document.error(json, message));
+        return Err(location.document.error(json, message));
     }
 
     let mut heights = vec![None; builder.nodes.len()];
-    for (id, place) in &builder.places {
+    for (id, location) in &builder.locations {
         if height(&builder.nodes, *id, limits::NESTING, &mut heights).is_none() {
             let message = format!(
                 "$ref, allOf and the like lead in a circle here, or through more than {} schemas, without entering a \
                  property or an item; remove one of them",
                 limits::NESTING
             );
-            return Err(place.document.error(place.json, message));
+            return Err(location.document.error(location.json, message));
         }
     }
     let nodes = builder.nodes.into_iter().map(Into::into).collect();
@@ -124,12 +124,12 @@ struct Builder<'a> {
     nodes: Vec<Node>,
     ids: HashMap<*const Json, Id>,
     /// The schemas that have an id. They are read in this order, so a chain of references takes no stack.
-    places: Vec<(Id, Place<'a>)>,
+    locations: Vec<(Id, Location<'a>)>,
     patterns: Patterns,
     /// The remaining byte budget for the names and values of rules. Only pointers into nested values can use it up.
     bytes_left: usize,
     /// Each `$ref` to a document that is not there, with the document's name.
-    missing: Vec<(Place<'a>, &'a Json, &'a str)>,
+    missing: Vec<(Location<'a>, &'a Json, &'a str)>,
 }
 
 enum KeywordError<'a> {
@@ -150,7 +150,7 @@ impl<'a> Builder<'a> {
             checks,
             nodes: vec![Node::new(Types::ALL, Vec::new())],
             ids: HashMap::new(),
-            places: Vec::new(),
+            locations: Vec::new(),
             patterns: Patterns::default(),
             bytes_left: documents.iter().map(|document| 8 * document.text.len()).sum(),
             missing: Vec::new(),
@@ -159,23 +159,25 @@ impl<'a> Builder<'a> {
 
     /// Reads what the schema reaches, and returns its id. `with_unused` adds its definitions that nothing points to.
     fn read_all(&mut self, with_unused: bool) -> Result<Id, SchemaError> {
-        let top = self.index.places[0];
+        let top = self.index.locations[0];
         let Ok(root) = self.schema(top, top.json) else {
             return Err(top.document.error(top.json, "a JSON Schema must be an object, true or false"));
         };
         if with_unused {
-            for place in self.index.places.clone().into_iter().filter(|place| !place.document.is_reference()) {
-                self.id(place);
+            for location in
+                self.index.locations.clone().into_iter().filter(|location| !location.document.is_reference())
+            {
+                self.id(location);
             }
         }
 
         let mut next = 0;
-        while let Some(&(id, place)) = self.places.get(next) {
-            self.nodes[id] = self.node(place)?;
+        while let Some(&(id, location)) = self.locations.get(next) {
+            self.nodes[id] = self.node(location)?;
             let bytes = self.nodes[id].rules.iter().map(|rule| rule.bytes).sum();
             let Some(bytes_left) = self.bytes_left.checked_sub(bytes) else {
                 let message = "$ref points into the value of const or enum too often; move this to $defs";
-                return Err(place.document.error(place.json, message));
+                return Err(location.document.error(location.json, message));
             };
             self.bytes_left = bytes_left;
             next += 1;
@@ -183,32 +185,32 @@ impl<'a> Builder<'a> {
         Ok(root)
     }
 
-    fn id(&mut self, place: Place<'a>) -> Id {
-        *self.ids.entry(place.json).or_insert_with(|| {
-            self.places.push((self.nodes.len(), place));
+    fn id(&mut self, location: Location<'a>) -> Id {
+        *self.ids.entry(location.json).or_insert_with(|| {
+            self.locations.push((self.nodes.len(), location));
             self.nodes.push(Node::new(Types::ALL, Vec::new()));
             self.nodes.len() - 1
         })
     }
 
-    fn node(&mut self, place: Place<'a>) -> Result<Node, SchemaError> {
-        let types = if place.json.as_bool() == Some(false) { Types::NONE } else { Types::ALL };
+    fn node(&mut self, location: Location<'a>) -> Result<Node, SchemaError> {
+        let types = if location.json.as_bool() == Some(false) { Types::NONE } else { Types::ALL };
         let mut node = Node::new(types, Vec::new());
-        node.has_default = place.json.get("default").is_some();
-        let is_only_reference = place.draft.ignores_siblings_of_ref() && place.json.get("$ref").is_some();
+        node.has_default = location.json.get("default").is_some();
+        let is_only_reference = location.draft.ignores_siblings_of_ref() && location.json.get("$ref").is_some();
 
         for (keyword, first_draft) in KEYWORDS {
-            let is_ignored = place.draft < first_draft || (is_only_reference && !keyword.starts_with('$'));
+            let is_ignored = location.draft < first_draft || (is_only_reference && !keyword.starts_with('$'));
             if is_ignored {
                 continue;
             }
-            let Some(json) = place.json.get(keyword) else { continue };
-            match self.keyword(place, keyword, json, &mut node) {
+            let Some(json) = location.json.get(keyword) else { continue };
+            match self.keyword(location, keyword, json, &mut node) {
                 Ok(()) => {}
                 Err(KeywordError::Fragment(json)) => {
                     let message =
                         format!("{keyword} {} points to no schema; correct what follows #", short(&printed(json)));
-                    return Err(place.document.error(json, message));
+                    return Err(location.document.error(json, message));
                 }
                 Err(KeywordError::Ambiguous(json, documents)) => {
                     let [first, other] = documents.map(Document::describe);
@@ -216,13 +218,13 @@ impl<'a> Builder<'a> {
                         "{keyword} {} could mean {first} or {other}, which differ; give one of them another name or $id",
                         short(&printed(json))
                     );
-                    return Err(place.document.error(json, message));
+                    return Err(location.document.error(json, message));
                 }
                 Err(KeywordError::Value(json, expected))
-                    if self.checks == Checks::All && !place.document.is_reference() =>
+                    if self.checks == Checks::All && !location.document.is_reference() =>
                 {
                     let message = format!("{keyword} has {} where it needs {expected}", short(&printed(json)));
-                    return Err(place.document.error(json, message));
+                    return Err(location.document.error(json, message));
                 }
                 Err(_) if ["$schema", "title", "description", "definitions", "$defs"].contains(&keyword) => {}
                 Err(_) => node.rules.push(unknown(keyword, json)),
@@ -232,10 +234,16 @@ impl<'a> Builder<'a> {
         Ok(node)
     }
 
-    fn keyword(&mut self, place: Place<'a>, keyword: &'static str, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
-        let has = |keyword| place.json.get(keyword).is_some();
+    fn keyword(
+        &mut self,
+        location: Location<'a>,
+        keyword: &'static str,
+        json: &'a Json,
+        node: &mut Node,
+    ) -> Read<'a, ()> {
+        let has = |keyword| location.json.get(keyword).is_some();
         let limit = |keyword, types, number| (Kind::Limit(Limit { keyword, types, number }), Vec::new());
-        let is_set = |keyword| place.json.get(keyword).and_then(Json::as_bool) == Some(true);
+        let is_set = |keyword| location.json.get(keyword).and_then(Json::as_bool) == Some(true);
         let (kind, schemas) = match keyword {
             "$schema" => {
                 let expected = "draft 4, 6, 7, 2019-09 or 2020-12, such as \"http://json-schema.org/draft-07/schema#\"";
@@ -278,61 +286,63 @@ impl<'a> Builder<'a> {
 
             "patternProperties" | "additionalProperties" if has("properties") => return Ok(()),
             "additionalProperties" if has("patternProperties") => return Ok(()),
-            "properties" | "patternProperties" | "additionalProperties" => self.properties(place)?,
-            "dependencies" | "dependentRequired" | "dependentSchemas" => return self.dependencies(place, json, node),
-            "prefixItems" => (Kind::Items, self.tuple(place, json, "items")?),
-            "items" if place.draft >= Draft::V2020 && has("prefixItems") => return Ok(()),
-            "items" if place.draft != Draft::V2020 && json.as_array().is_some() => {
-                (Kind::Items, self.tuple(place, json, "additionalItems")?)
+            "properties" | "patternProperties" | "additionalProperties" => self.properties(location)?,
+            "dependencies" | "dependentRequired" | "dependentSchemas" => {
+                return self.dependencies(location, json, node);
             }
-            "items" => (Kind::Items, vec![self.schema(place, json)?]),
+            "prefixItems" => (Kind::Items, self.tuple(location, json, "items")?),
+            "items" if location.draft >= Draft::V2020 && has("prefixItems") => return Ok(()),
+            "items" if location.draft != Draft::V2020 && json.as_array().is_some() => {
+                (Kind::Items, self.tuple(location, json, "additionalItems")?)
+            }
+            "items" => (Kind::Items, vec![self.schema(location, json)?]),
             "contains" => {
-                let min = contains_limit(place, "minContains")?.unwrap_or(1);
-                let max = contains_limit(place, "maxContains")?;
-                (Kind::Contains { min, max }, vec![self.schema(place, json)?])
+                let min = contains_limit(location, "minContains")?.unwrap_or(1);
+                let max = contains_limit(location, "maxContains")?;
+                (Kind::Contains { min, max }, vec![self.schema(location, json)?])
             }
 
-            "$ref" | "$recursiveRef" | "$dynamicRef" => return self.reference(place, keyword, json, node),
-            "allOf" => (Kind::AllOf, self.branches(place, json)?),
-            "anyOf" => (Kind::AnyOf, self.branches(place, json)?),
-            "oneOf" => (Kind::OneOf, self.branches(place, json)?),
+            "$ref" | "$recursiveRef" | "$dynamicRef" => return self.reference(location, keyword, json, node),
+            "allOf" => (Kind::AllOf, self.branches(location, json)?),
+            "anyOf" => (Kind::AnyOf, self.branches(location, json)?),
+            "oneOf" => (Kind::OneOf, self.branches(location, json)?),
             "if" => {
-                let condition = self.schema(place, json)?;
-                let then = self.optional(place, "then")?;
-                let otherwise = self.optional(place, "else")?;
+                let condition = self.schema(location, json)?;
+                let then = self.optional(location, "then")?;
+                let otherwise = self.optional(location, "else")?;
                 (Kind::If, vec![condition, then, otherwise])
             }
-            "not" => (Kind::Not, vec![self.schema(place, json)?]),
-            "propertyNames" => (Kind::PropertyNames, vec![self.schema(place, json)?]),
-            "unevaluatedProperties" => (Kind::UnevaluatedProperties, vec![self.schema(place, json)?]),
-            "unevaluatedItems" => (Kind::UnevaluatedItems, vec![self.schema(place, json)?]),
+            "not" => (Kind::Not, vec![self.schema(location, json)?]),
+            "propertyNames" => (Kind::PropertyNames, vec![self.schema(location, json)?]),
+            "unevaluatedProperties" => (Kind::UnevaluatedProperties, vec![self.schema(location, json)?]),
+            "unevaluatedItems" => (Kind::UnevaluatedItems, vec![self.schema(location, json)?]),
             _ => unreachable!("{keyword} is in the list of keywords"),
         };
         node.rules.push(Rule::new(kind, schemas));
         Ok(())
     }
 
-    fn schema(&mut self, outer: Place<'a>, json: &'a Json) -> Read<'a, Id> {
+    fn schema(&mut self, outer: Location<'a>, json: &'a Json) -> Read<'a, Id> {
         match json.value {
-            Value::Object(_) | Value::Bool(_) => Ok(self.id(self.index.place(json, outer))),
+            Value::Object(_) | Value::Bool(_) => Ok(self.id(self.index.location(json, outer))),
             _ => Err(KeywordError::Value(json, "a schema, such as {\"type\":\"string\"}")),
         }
     }
 
-    fn optional(&mut self, place: Place<'a>, keyword: &str) -> Read<'a, Id> {
-        place.json.get(keyword).map_or(Ok(ABSENT), |json| self.schema(place, json))
+    fn optional(&mut self, location: Location<'a>, keyword: &str) -> Read<'a, Id> {
+        location.json.get(keyword).map_or(Ok(ABSENT), |json| self.schema(location, json))
     }
 
-    fn branches(&mut self, place: Place<'a>, json: &'a Json) -> Read<'a, Vec<Id>> {
+    fn branches(&mut self, location: Location<'a>, json: &'a Json) -> Read<'a, Vec<Id>> {
         let items = json.as_array().filter(|items| !items.is_empty());
         let items = items.ok_or(KeywordError::Value(json, "a list of one or more schemas"))?;
-        items.iter().map(|item| self.schema(place, item)).collect()
+        items.iter().map(|item| self.schema(location, item)).collect()
     }
 
-    fn tuple(&mut self, place: Place<'a>, json: &'a Json, rest: &str) -> Read<'a, Vec<Id>> {
+    fn tuple(&mut self, location: Location<'a>, json: &'a Json, rest: &str) -> Read<'a, Vec<Id>> {
         let items = json.as_array().ok_or(KeywordError::Value(json, "a list of schemas"))?;
-        let mut schemas = items.iter().map(|item| self.schema(place, item)).collect::<Read<'a, Vec<_>>>()?;
-        schemas.push(self.optional(place, rest)?);
+        let mut schemas = items.iter().map(|item| self.schema(location, item)).collect::<Read<'a, Vec<_>>>()?;
+        schemas.push(self.optional(location, rest)?);
         Ok(schemas)
     }
 
@@ -340,46 +350,46 @@ impl<'a> Builder<'a> {
         self.patterns.parse(text).ok_or(KeywordError::Value(json, "a regular expression whose brackets pair up"))
     }
 
-    fn properties(&mut self, place: Place<'a>) -> Read<'a, (Kind, Vec<Id>)> {
-        let sorted = |keyword| place.json.get(keyword).map_or(Ok(Vec::new()), members);
+    fn properties(&mut self, location: Location<'a>) -> Read<'a, (Kind, Vec<Id>)> {
+        let sorted = |keyword| location.json.get(keyword).map_or(Ok(Vec::new()), members);
         let mut names = Vec::new();
         let mut patterns = Vec::new();
         let mut schemas = Vec::new();
         for (name, json) in sorted("properties")? {
             names.push(name.clone());
-            schemas.push(self.schema(place, json)?);
+            schemas.push(self.schema(location, json)?);
         }
         for (text, json) in sorted("patternProperties")? {
             patterns.push(self.pattern(text, json)?);
-            schemas.push(self.schema(place, json)?);
+            schemas.push(self.schema(location, json)?);
         }
-        schemas.push(self.optional(place, "additionalProperties")?);
+        schemas.push(self.optional(location, "additionalProperties")?);
         Ok((Kind::Properties { names, patterns }, schemas))
     }
 
-    fn dependencies(&mut self, place: Place<'a>, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
+    fn dependencies(&mut self, location: Location<'a>, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
         for (name, json) in members(json)? {
             let schema = if json.as_array().is_some() {
                 let required = Rule::new(Kind::Required(names(json)?), Vec::new());
                 self.nodes.push(Node::new(Types::ALL, vec![required]));
                 self.nodes.len() - 1
             } else {
-                self.schema(place, json)?
+                self.schema(location, json)?
             };
             node.rules.push(Rule::new(Kind::Dependency(name.clone()), vec![schema]));
         }
         Ok(())
     }
 
-    fn reference(&mut self, place: Place<'a>, keyword: &str, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
+    fn reference(&mut self, location: Location<'a>, keyword: &str, json: &'a Json, node: &mut Node) -> Read<'a, ()> {
         let reference = string(json)?;
-        let target = match self.index.resolve(place, reference) {
+        let target = match self.index.resolve(location, reference) {
             Ok(target) if keyword == "$ref" => Some(target),
             Ok(target) => self.index.dynamic_target(target, reference),
             Err(Unresolved::Fragment) => return Err(KeywordError::Fragment(json)),
             Err(Unresolved::Ambiguous(documents)) => return Err(KeywordError::Ambiguous(json, documents)),
             Err(Unresolved::Document(name)) => {
-                self.missing.push((place, json, name));
+                self.missing.push((location, json, name));
                 return Ok(());
             }
         };
@@ -418,11 +428,11 @@ fn count(json: &Json) -> Read<'_, u64> {
 }
 
 /// Reads `minContains` or `maxContains`, in the drafts that have them.
-fn contains_limit<'a>(place: Place<'a>, keyword: &str) -> Read<'a, Option<u64>> {
-    if place.draft < Draft::V2019 {
+fn contains_limit<'a>(location: Location<'a>, keyword: &str) -> Read<'a, Option<u64>> {
+    if location.draft < Draft::V2019 {
         return Ok(None);
     }
-    place.json.get(keyword).map(count).transpose()
+    location.json.get(keyword).map(count).transpose()
 }
 
 /// Returns an object's members, sorted by name.

@@ -10,7 +10,7 @@ use prost::Message as _;
 use prost_reflect::DescriptorPool;
 
 use super::descriptor::{self, Element, Field, File, MAP_ENTRY, Mistake, Type, WrittenOptions, camel_case};
-use super::source::{self, Places};
+use super::source::{self, SourceLocations};
 use super::{builtin, check, literal};
 use crate::{Checks, SchemaError, Source, limits};
 
@@ -58,7 +58,7 @@ impl<'a> Linker<'a> {
     pub(super) fn add_imports(
         &mut self,
         file: &mut File,
-        places: &Places<'_>,
+        places: &SourceLocations<'_>,
         depth: usize,
     ) -> Result<(), SchemaError> {
         let mut seen = HashSet::new();
@@ -139,7 +139,7 @@ impl<'a> Linker<'a> {
         let reference = if well_known { None } else { self.references.get(path) };
         let (mut file, places) = match (reference, built_in) {
             (Some(text), _) => source::read(text).map_err(in_reference)?,
-            (None, Some(file)) => (file.clone(), Places::default()),
+            (None, Some(file)) => (file.clone(), SourceLocations::default()),
             (None, None) => {
                 return Err(mistake(format!("the import {path:?} is not built in; add a reference with this name")));
             }

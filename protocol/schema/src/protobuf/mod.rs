@@ -31,7 +31,7 @@ use self::decode::Purpose;
 use self::descriptor::File;
 use self::link::Linker;
 use self::scope::Entries;
-use self::source::Places;
+use self::source::SourceLocations;
 use self::types::Types;
 use crate::json::Json;
 use crate::outline::{Outline, Walk};
@@ -81,7 +81,12 @@ impl ProtobufSchema {
         })
     }
 
-    fn link(mut linker: Linker<'_>, file: File, places: &Places<'_>, checks: Checks) -> Result<Self, SchemaError> {
+    fn link(
+        mut linker: Linker<'_>,
+        file: File,
+        places: &SourceLocations<'_>,
+        checks: Checks,
+    ) -> Result<Self, SchemaError> {
         linker.add(file, checks).map_err(|mistake| places.locate(mistake))?;
         let types = Types::new(&linker.files).map_err(SchemaError::new)?;
 

@@ -24,9 +24,9 @@ pub(super) const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 /// Where the elements of a file are in its text. A descriptor has no text.
 #[derive(Default)]
-pub(super) struct Places<'a>(Option<(Prepared<'a>, Vec<Location>)>);
+pub(super) struct SourceLocations<'a>(Option<(Prepared<'a>, Vec<Location>)>);
 
-pub(super) fn read(text: &str) -> Result<(File, Places<'_>), SchemaError> {
+pub(super) fn read(text: &str) -> Result<(File, SourceLocations<'_>), SchemaError> {
     let text = text.trim_start_matches('\u{feff}');
     if text.trim().is_empty() {
         return Err(SchemaError::new("the schema is empty; send the text of a .proto file"));
@@ -36,7 +36,7 @@ pub(super) fn read(text: &str) -> Result<(File, Places<'_>), SchemaError> {
         return read_text(text);
     }
     let file = read_descriptor(text).map_err(SchemaError::new)?;
-    Ok((file, Places(None)))
+    Ok((file, SourceLocations(None)))
 }
 
 /// Whether a text looks like base64, and not like `.proto` text.
@@ -46,7 +46,7 @@ fn is_descriptor(text: &str) -> bool {
     has_only_base64 && !text.trim_start().starts_with("//") && !text.trim().contains(' ')
 }
 
-impl Places<'_> {
+impl SourceLocations<'_> {
     pub(super) fn is_text(&self) -> bool {
         self.0.is_some()
     }
@@ -89,7 +89,7 @@ fn read_descriptor(text: &str) -> Result<File, String> {
     Ok(file)
 }
 
-fn read_text(text: &str) -> Result<(File, Places<'_>), SchemaError> {
+fn read_text(text: &str) -> Result<(File, SourceLocations<'_>), SchemaError> {
     let prepared = Prepared::new(text)?;
     let parsed = protox::file::File::from_source("", &prepared.text).map_err(|error| {
         let position = error.labels().and_then(|labels| labels.map(|label| label.offset()).max());
@@ -98,7 +98,7 @@ fn read_text(text: &str) -> Result<(File, Places<'_>), SchemaError> {
 
     let mut parsed = FileDescriptorProto::from(parsed);
     let locations = parsed.source_code_info.take().unwrap_or_default().location;
-    let places = Places(Some((prepared, locations)));
+    let places = SourceLocations(Some((prepared, locations)));
     let mut file = File::decode(parsed.encode_to_vec().as_slice()).expect("the parser limits the nesting of messages");
     file.walk(|_, element| finish(element)).map_err(|mistake| places.locate(mistake))?;
     Ok((file, places))

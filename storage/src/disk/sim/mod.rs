@@ -307,8 +307,8 @@ fn put(bytes: &mut Vec<u8>, position: usize, written: &[u8]) {
     if bytes.len() < end {
         bytes.resize(end, 0);
     }
-    if let Some(place) = bytes.get_mut(position..end) {
-        place.copy_from_slice(written);
+    if let Some(target) = bytes.get_mut(position..end) {
+        target.copy_from_slice(written);
     }
 }
 

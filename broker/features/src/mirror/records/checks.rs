@@ -50,7 +50,7 @@ pub(super) async fn check(
 }
 
 async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, CopyFailure> {
-    partition.check_room(shell, 0)?;
+    partition.check_disk_space(shell, 0)?;
     let position = partition.position(shell).await?;
     if position.has_ended {
         return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));

@@ -252,7 +252,7 @@ impl<'a> SourceLink<'a> {
         round.bytes += bytes;
         let mut reservations = Vec::new();
         if bytes > 0 {
-            partition.check_room(shell, bytes)?;
+            partition.check_disk_space(shell, bytes)?;
             reservations = self.appends.reserve(shell, partition, bytes).await?;
         }
         let fetched = Fetched { log_start: log_start.max(*start), asked_at: round.asked_at, ..fetched };

@@ -101,7 +101,7 @@ impl LedPartition {
     }
 
     /// Checks that this node and the others have disk space for records of this size, and counts them against it.
-    pub(super) fn check_room(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
+    pub(super) fn check_disk_space(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
         let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
         Err(CopyFailure::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))

@@ -159,8 +159,8 @@ impl Taking<'_> {
                 _ => partitions.extend(of_topic),
             }
         }
-        let turn = self.context.shell.queues.next_turn() % partitions.len().max(1);
-        partitions.rotate_left(turn);
+        let rotation = self.context.shell.queues.next_rotation() % partitions.len().max(1);
+        partitions.rotate_left(rotation);
         partitions
     }
 

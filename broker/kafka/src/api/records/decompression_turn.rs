@@ -2,12 +2,12 @@
 //!
 //! Small batches are validated where they are read, because waking another thread would cost more. But one request, or
 //! one read of a socket, may hold thousands of them. So each thread counts what it has decompressed, and after
-//! [`TURN_BYTES`] the next compressed batch waits until the thread's other tasks have run.
+//! [`YIELD_BYTES`] the next compressed batch waits until the thread's other tasks have run.
 
 use std::cell::Cell;
 
 /// How many bytes a socket thread decompresses before it yields. The last batch may exceed this.
-const TURN_BYTES: usize = 512 << 10;
+const YIELD_BYTES: usize = 512 << 10;
 
 thread_local! {
     /// The bytes that this thread has decompressed since a batch last waited.
@@ -21,7 +21,7 @@ pub(super) fn count(bytes: usize) {
 
 /// Whether this thread has used up its decompression budget, so that the next batch has to [`wait`].
 pub(super) fn is_over() -> bool {
-    DECOMPRESSED_BYTES.get() >= TURN_BYTES
+    DECOMPRESSED_BYTES.get() >= YIELD_BYTES
 }
 
 /// Yields to other tasks if this thread has used up its decompression budget, and renews the budget.

@@ -375,7 +375,7 @@ impl Connection {
 
     /// Whether the next request may start. A re-authentication waits for all requests before it.
     fn may_take(&self) -> bool {
-        self.has_room()
+        self.is_below_limits()
             && !self.is_expired
             && !self.lacks_memory
             && !self.is_preparing()
@@ -456,7 +456,7 @@ impl Connection {
     }
 
     /// Whether the limits on pending requests and on unsent response bytes let another request start.
-    fn has_room(&self) -> bool {
+    fn is_below_limits(&self) -> bool {
         let answers = self.pending.iter().map(|pending| match &pending.answer {
             Answer::Ready(response) => response.len(),
             Answer::Preparing(_) | Answer::Pending(_) | Answer::ErrorOnly(_) => 0,
@@ -572,7 +572,7 @@ impl Connection {
             () = self.shell.admission.wait(&mut self.share, delayed_bytes.unwrap_or(0)), if is_congested => Ok(()),
             readable = self.stream.readable(), if may_read => {
                 readable?;
-                self.make_room().await?;
+                self.reserve_for_arriving().await?;
                 if self.lacks_memory { Ok(()) } else { self.fill() }
             }
             () = self.shell.budget.memory.overstayed(self.party, self.large_since), if holds_memory => {

@@ -105,7 +105,7 @@ impl Connection {
     }
 
     /// Takes memory for the request that is arriving, if the buffer is large already.
-    pub(super) async fn make_room(&mut self) -> Result<(), CloseReason> {
+    pub(super) async fn reserve_for_arriving(&mut self) -> Result<(), CloseReason> {
         let unreserved = unreserved_bytes();
         if self.read.len() < unreserved {
             self.buffer_memory = None;
@@ -169,7 +169,7 @@ impl Connection {
         }
         // A connection that waits keeps its socket buffer full. Only closing it frees that.
         let used = memory::current();
-        let is_line_long = self.shell.budget.memory.waiting_parties() >= MEMORY_WAITERS;
+        let is_line_long = self.shell.budget.memory.waiting_callers() >= MEMORY_WAITERS;
         if used.free_for_buffers() == 0 || (used.is_short() && is_line_long) {
             return Err(CloseReason::NoMemory);
         }

@@ -44,14 +44,16 @@ impl Mount {
 
     /// Parses a line such as `40 36 0:36 /docker/1f /sys/fs/cgroup/memory rw master:7 - cgroup cgroup rw,memory`.
     fn parse(line: &str) -> Option<Self> {
-        let (place, file_system) = line.split_once(" - ")?;
+        let (mount_fields, file_system) = line.split_once(" - ")?;
         let hierarchy = match file_system.split(' ').collect::<Vec<_>>()[..] {
             ["cgroup2", ..] => Hierarchy::Version2,
             ["cgroup", _source, options] if lists_memory(options) => Hierarchy::Version1,
             _ => return None,
         };
 
-        let [_id, _parent, _device, root, folder, ..] = place.split(' ').collect::<Vec<_>>()[..] else { return None };
+        let [_id, _parent, _device, root, folder, ..] = mount_fields.split(' ').collect::<Vec<_>>()[..] else {
+            return None;
+        };
         Some(Self { hierarchy, root: unescape(root), folder: unescape(folder) })
     }
 }

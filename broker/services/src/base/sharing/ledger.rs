@@ -48,7 +48,7 @@ struct Account {
     waiters: usize,
     /// The logical time at which the account was opened, or last took or returned something. It breaks ties
     /// round-robin.
-    turn: u64,
+    last_change: u64,
 }
 
 struct Waiter {
@@ -74,7 +74,7 @@ impl Ledger {
         !self.lines.is_empty()
     }
 
-    pub(super) fn waiting_parties(&self) -> usize {
+    pub(super) fn waiting_callers(&self) -> usize {
         self.lines.len()
     }
 
@@ -139,7 +139,7 @@ impl Ledger {
         self.used += amount;
         self.update(party, |account, now| {
             account.held += amount;
-            account.turn = now;
+            account.last_change = now;
         });
     }
 
@@ -147,7 +147,7 @@ impl Ledger {
         self.used -= amount;
         self.update(party, |account, now| {
             account.held -= amount;
-            account.turn = now;
+            account.last_change = now;
         });
     }
 
@@ -180,7 +180,9 @@ impl Ledger {
     /// Returns a caller's sort key for fair scheduling: the lowest goes first. A new caller sorts after waiting ones
     /// that hold nothing.
     fn rank(&self, party: Party) -> [(usize, u64); 3] {
-        party.levels().map(|key| self.accounts.get(&key).map_or((0, u64::MAX), |account| (account.held, account.turn)))
+        party
+            .levels()
+            .map(|key| self.accounts.get(&key).map_or((0, u64::MAX), |account| (account.held, account.last_change)))
     }
 
     fn grant(&mut self, demand: Demand) {
@@ -205,10 +207,10 @@ impl Ledger {
         let [_, of_subject, of_member] = party.levels().map(|key| self.held(key));
         let is_first = of_member == own;
         let is_small = own + more <= (self.capacity / 100).min(READ_BYTES);
-        let member_leaves_room = is_first || left >= (of_member + more).max(self.capacity / 10);
-        let subject_leaves_room =
+        let member_leaves_enough = is_first || left >= (of_member + more).max(self.capacity / 10);
+        let subject_leaves_enough =
             of_subject == own || (is_first && is_small) || of_subject + more <= left.saturating_mul(3);
-        member_leaves_room && subject_leaves_room
+        member_leaves_enough && subject_leaves_enough
     }
 
     fn held(&self, key: Party) -> usize {
@@ -229,7 +231,7 @@ impl Ledger {
     fn update(&mut self, party: Party, change: impl Fn(&mut Account, u64)) {
         self.clock += 1;
         for key in party.levels() {
-            let account = self.accounts.entry(key).or_insert(Account { held: 0, waiters: 0, turn: self.clock });
+            let account = self.accounts.entry(key).or_insert(Account { held: 0, waiters: 0, last_change: self.clock });
             change(account, self.clock);
             if account.held == 0 && account.waiters == 0 {
                 self.accounts.remove(&key);

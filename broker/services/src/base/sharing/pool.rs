@@ -116,8 +116,8 @@ impl Pool {
         self.ledger.lock().used
     }
 
-    pub fn waiting_parties(&self) -> usize {
-        self.ledger.lock().waiting_parties()
+    pub fn waiting_callers(&self) -> usize {
+        self.ledger.lock().waiting_callers()
     }
 
     pub fn has_waiters(&self) -> bool {

@@ -20,24 +20,24 @@ pub struct Schemas {
     /// comparison.
     pub parsing: HeavyTasks,
     /// One lock per subject. Concurrent changes of a subject would conflict, and all but one would have to start again.
-    turns: parking_lot::Mutex<HashMap<SubjectName, Weak<Mutex<()>>>>,
+    subject_locks: parking_lot::Mutex<HashMap<SubjectName, Weak<Mutex<()>>>>,
 }
 
 impl Schemas {
     pub fn new(budget: &Budget) -> Self {
         let parsing = HeavyTasks::new(budget, "schema_threads");
-        Self { cache: SchemaCache::default(), parsing, turns: parking_lot::Mutex::default() }
+        Self { cache: SchemaCache::default(), parsing, subject_locks: parking_lot::Mutex::default() }
     }
 
-    pub fn turn(&self, subject: &SubjectName) -> Arc<Mutex<()>> {
-        let mut turns = self.turns.lock();
-        if let Some(turn) = turns.get(subject).and_then(Weak::upgrade) {
-            return turn;
+    pub fn subject_lock(&self, subject: &SubjectName) -> Arc<Mutex<()>> {
+        let mut subject_locks = self.subject_locks.lock();
+        if let Some(lock) = subject_locks.get(subject).and_then(Weak::upgrade) {
+            return lock;
         }
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = Arc::default();
-        turns.insert(subject.clone(), Arc::downgrade(&turn));
-        turn
+        subject_locks.retain(|_, lock| lock.strong_count() > 0);
+        let lock = Arc::default();
+        subject_locks.insert(subject.clone(), Arc::downgrade(&lock));
+        lock
     }
 }
 

@@ -51,7 +51,7 @@ struct Download {
 /// Bytes of a block. Dropping the last reference to them frees their memory in the cache.
 struct CountedBytes {
     bytes: Bytes,
-    room: Permit,
+    memory: Permit,
     usage: Arc<DownloadUsage>,
 }
 
@@ -63,14 +63,14 @@ impl AsRef<[u8]> for CountedBytes {
 
 impl Drop for CountedBytes {
     fn drop(&mut self) {
-        self.room.resize(0);
+        self.memory.resize(0);
         self.usage.changed.send_replace(());
     }
 }
 
 struct CopiedBytes {
     bytes: Vec<u8>,
-    _room: Permit,
+    _memory: Permit,
 }
 
 impl AsRef<[u8]> for CopiedBytes {
@@ -91,8 +91,8 @@ impl DownloadUsage {
 
     /// Copies a part of a block, if the memory for such copies allows that.
     pub(super) fn copy(&self, party: Party, bytes: &[u8]) -> Option<Bytes> {
-        let room = self.copies.try_take(party, bytes.len())?;
-        Some(Bytes::from_owner(CopiedBytes { bytes: bytes.to_vec(), _room: room }))
+        let memory = self.copies.try_take(party, bytes.len())?;
+        Some(Bytes::from_owner(CopiedBytes { bytes: bytes.to_vec(), _memory: memory }))
     }
 }
 
@@ -115,7 +115,7 @@ impl ObjectPart<'_> {
 impl Download {
     /// Returns the bytes that this download counts in the cache: 0 for a trailer, since those are small and limited by
     /// number.
-    fn room(&self) -> usize {
+    fn cache_bytes(&self) -> usize {
         self.block.map_or(0, |_| ((self.range.end - self.range.start) as usize).max(REMOTE_SMALLEST_BLOCK))
     }
 
@@ -136,14 +136,14 @@ impl RemoteReads {
         let party = part.party;
         self.runtime.spawn(async move {
             reads.evict_spare();
-            let room = tokio::select! {
+            let memory = tokio::select! {
                 biased;
-                room = reads.usage.bytes.take(party, download.room()) => room,
-                () = reads.make_room(&download) => return,
+                memory = reads.usage.bytes.take(party, download.cache_bytes()) => memory,
+                () = reads.evict_while_waiting(&download) => return,
             };
-            let place = reads.usage.downloads.take(party, 1).await;
+            let slot = reads.usage.downloads.take(party, 1).await;
             if !reads.cache.lock().drop_if_unwanted(&download.key, Instant::now()) {
-                reads.run(download, room, place).await;
+                reads.run(download, memory, slot).await;
             }
         });
     }
@@ -155,14 +155,14 @@ impl RemoteReads {
         }
         let download = part.download();
         self.evict_spare();
-        let Some(place) = self.usage.downloads.try_take(part.party, 1) else { return };
-        let Some(room) = self.usage.bytes.try_take(part.party, download.room()) else { return };
+        let Some(slot) = self.usage.downloads.try_take(part.party, 1) else { return };
+        let Some(memory) = self.usage.bytes.try_take(part.party, download.cache_bytes()) else { return };
 
         let mut cache = self.cache.lock();
         if matches!(cache.peek(&download.key), Presence::Absent) {
             cache.request(download.key, part.party, true, Instant::now());
             let reads = Arc::clone(self);
-            self.runtime.spawn(async move { reads.run(download, room, place).await });
+            self.runtime.spawn(async move { reads.run(download, memory, slot).await });
         }
     }
 
@@ -174,7 +174,7 @@ impl RemoteReads {
     }
 
     /// Evicts blocks while downloads wait for memory. Completes only if the readers of this download have left.
-    async fn make_room(&self, download: &Download) {
+    async fn evict_while_waiting(&self, download: &Download) {
         let _evicting = self.evicting.lock().await;
         let since = Instant::now();
         loop {
@@ -182,7 +182,7 @@ impl RemoteReads {
             if self.cache.lock().drop_if_unwanted(&download.key, Instant::now()) {
                 return;
             }
-            self.evict_for_waiters(download.room());
+            self.evict_for_waiters(download.cache_bytes());
             if since.elapsed() >= REMOTE_FAILURE_TIME && self.usage.downloads.used() == 0 {
                 self.report_full_cache(Instant::now());
             }
@@ -201,9 +201,9 @@ impl RemoteReads {
         }
     }
 
-    async fn run(&self, download: Download, room: Permit, place: Permit) {
+    async fn run(&self, download: Download, memory: Permit, slot: Permit) {
         self.cache.lock().begin(&download.key, Instant::now());
-        let mut counted = CountedBytes { bytes: Bytes::new(), room, usage: Arc::clone(&self.usage) };
+        let mut counted = CountedBytes { bytes: Bytes::new(), memory, usage: Arc::clone(&self.usage) };
         let key = download.key;
         let result = match self.get(&download).await {
             Ok(bytes) => {
@@ -216,7 +216,7 @@ impl RemoteReads {
         };
 
         self.cache.lock().end(&key, result, Instant::now());
-        drop(place);
+        drop(slot);
         self.usage.changed.send_replace(());
     }
 

@@ -112,7 +112,7 @@ impl Generator {
 }
 
 /// Our schema, and the oracle's verdict on each value, which must be ours too. `None` if `$ref` leads in a circle.
-fn judge(mut json: Value, values: &[Value]) -> Option<(Value, Schema, Vec<bool>)> {
+fn validate_with_both(mut json: Value, values: &[Value]) -> Option<(Value, Schema, Vec<bool>)> {
     if json.is_object() {
         json["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
     }
@@ -138,7 +138,7 @@ fn a_compatible_reader_accepts_all_that_the_writer_accepts() {
         let mut texts = vec![first.schema(2)];
         texts.extend([0; 3].map(|_| generator(1 + first.random.below(first.draws)).schema(2)));
         let values: Vec<_> = (0..60).map(|_| first.value(2)).collect();
-        let schemas: Vec<_> = texts.into_iter().filter_map(|json| judge(json, &values)).collect();
+        let schemas: Vec<_> = texts.into_iter().filter_map(|json| validate_with_both(json, &values)).collect();
 
         for (writer_json, writer, written) in &schemas {
             for (reader_json, reader, read) in &schemas {
@@ -164,6 +164,6 @@ fn patterns_match_what_the_oracle_matches() {
         let schema = json!({"pattern": generator.pattern(2)});
         let mut text = |length| (0..length % 7).map(|_| generator.pick(&["a", "a", "b", "é", " "])).collect::<String>();
         let values: Vec<_> = (0..30).map(|length| json!(text(length))).collect();
-        assert!(judge(schema, &values).is_some());
+        assert!(validate_with_both(schema, &values).is_some());
     }
 }
