@@ -56,7 +56,7 @@ impl BlockingStream {
         }
     }
 
-    /// Returns whether there are bytes that have left the socket, but were not read yet.
+    /// Returns whether bytes were received from the socket into a buffer, but have not been read yet.
     pub fn has_buffered(&mut self) -> bool {
         match &mut self.0 {
             Transport::Plain(_) => false,

@@ -45,7 +45,7 @@ impl std::str::FromStr for Protocol {
 /// A user and a password.
 type UserAndPassword = (String, String);
 
-/// Where to connect first, and what the text says about how.
+/// A parsed bootstrap string: the addresses to connect to first, and any protocol and login that it names.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Bootstrap {
     pub(crate) addresses: Vec<String>,

@@ -8,12 +8,13 @@ use tokio::time::Instant;
 
 /// Minimum size of a pooled buffer. The allocator reuses smaller ones well.
 const MIN_BYTES: usize = 32 << 10;
-/// Largest number of buffers that are remembered.
+/// Maximum number of receive buffers that are tracked for reuse.
 const MAX_BUFFERS: usize = 1024;
-/// How long a buffer is remembered after it was handed out. So an idle client keeps none.
+/// How long a buffer is tracked for reuse after it was handed out, so that an idle client keeps none.
 const KEEP_TIME: Duration = Duration::from_secs(1);
 
-/// The buffers that were handed out lately, the newest last. One is free again when all its parts are dropped.
+/// The receive buffers that were handed out recently, the newest last. One can be reused when all its parts are
+/// dropped.
 #[derive(Debug, Default)]
 pub(crate) struct Buffers {
     lent: VecDeque<Lent>,

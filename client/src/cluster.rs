@@ -29,7 +29,7 @@ use crate::error::{Error, Kind, Result, check_code, no_partition};
 use crate::hooks::HookList;
 use crate::property::keys;
 
-/// How long the client waits for a broker before it also turns to the others.
+/// How long the client waits for a broker's response before it also tries other brokers.
 pub(crate) const SILENT_BROKER: Duration = Duration::from_secs(1);
 /// How long an unresponsive broker is asked only after the others. Not longer: the others may have lost contact with
 /// the cluster.
@@ -160,9 +160,9 @@ pub struct Client {
 struct ClientState {
     bootstrap: Vec<String>,
     settings: Settings,
-    /// Replaces all addresses, for a client inside a broker.
+    /// Opens connections in place of network addresses, for a client that runs inside a broker.
     connector: Option<Connector>,
-    /// The user of a token or a certificate, if a broker has said it.
+    /// The user name behind this client's token or certificate, if a broker has reported it.
     known_user: std::sync::OnceLock<String>,
     metadata: Mutex<Metadata>,
     /// Counts refreshes of the metadata, so that producers need not lock it for each record.
@@ -170,9 +170,9 @@ struct ClientState {
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
     /// When a broker last sent the client back to its bootstrap addresses. Older connections are not used again.
     rebootstrapped_at: Mutex<Option<Instant>>,
-    /// Brokers that were silent, and until when to ask them last.
+    /// Brokers that did not respond, each with the time until which it is tried last.
     silent: Mutex<HashMap<i32, Instant>>,
-    /// When each topic was last looked up because of a silent leader.
+    /// When each topic's leaders were last looked up because one did not respond.
     leader_lookups: Mutex<HashMap<String, Instant>>,
     /// For each broker, locked while a connection is opened, so that it gets only one.
     connecting: Mutex<HashMap<i32, Arc<tokio::sync::Mutex<()>>>>,

@@ -42,7 +42,7 @@ use crate::tls::{self, Tls};
 
 /// Largest response that is accepted.
 const MAX_FRAME_BYTES: usize = 512 << 20;
-/// Memory for a response before its bytes arrive, while the peer may be anything.
+/// Maximum buffer that is allocated for a response before its bytes arrive, while the peer may not be a broker.
 const READ_BYTES: usize = 64 << 10;
 /// Memory for a response before its bytes arrive, once the peer has answered as a broker. It is large, because a buffer
 /// that grows has to be copied.
@@ -62,7 +62,7 @@ pub(crate) struct Settings {
     pub(crate) gate: Option<Arc<Gate>>,
 }
 
-/// Returns the addresses of `host:port`. With a gate, these are the ones that it has checked.
+/// Resolves `host:port`. If the client has an address check, returns only the addresses that passed it.
 pub(crate) async fn resolve(address: &str, gate: Option<&Gate>) -> std::result::Result<Vec<SocketAddr>, String> {
     match gate {
         Some(gate) => (gate.resolve)(address).await,
@@ -258,7 +258,8 @@ impl Connection {
         self.opened_at
     }
 
-    /// Returns where the caller of [`Connection::send_frame`] notes the throttle time of its response.
+    /// Returns the connection's throttle state, in which callers of [`Connection::send_frame`] record a response's
+    /// throttle time.
     pub(crate) fn throttle(&self) -> Arc<Throttle> {
         Arc::clone(&self.throttle)
     }

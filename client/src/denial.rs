@@ -13,7 +13,7 @@ pub(crate) struct Denial {
     pub(crate) name: String,
 }
 
-/// Returns what an error code denies.
+/// Returns the type of resource that an authorization error code refers to.
 pub(crate) fn denied_type(code: ErrorCode) -> Option<ResourceType> {
     match code {
         ErrorCode::TopicAuthorizationFailed => Some(ResourceType::Topic),
@@ -24,7 +24,7 @@ pub(crate) fn denied_type(code: ErrorCode) -> Option<ResourceType> {
     }
 }
 
-/// Returns the name that an error code is about, of a request for a group and a topic.
+/// Returns the group or the topic of a request, whichever an authorization error code refers to.
 pub(crate) fn denied_name<'a>(code: i16, group: &'a str, topic: &'a str) -> &'a str {
     if denied_type(ErrorCode::from_number(code)) == Some(ResourceType::Group) { group } else { topic }
 }

@@ -153,7 +153,7 @@ pub(crate) fn versions(highest: &[(ApiKey, i16)]) -> ApiVersionsResponse {
     ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() }
 }
 
-/// Knows one topic. Creates others if the request allows it.
+/// Builds the fake broker's Metadata response. It has one topic, and creates others if the request allows it.
 pub(crate) fn metadata(address: SocketAddr, leaders: &[i32], request: MetadataRequest) -> MetadataResponse {
     let requested = request.topics.into_iter().flatten().filter_map(|topic| topic.name);
     let others = requested.filter(|name| name != TOPIC).map(|name| MetadataResponseTopic {

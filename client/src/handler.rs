@@ -131,7 +131,7 @@ pub(crate) async fn pause_after(attempt: u32, stop: impl Future) {
     let _stopped = tokio::time::timeout(pause, stop).await;
 }
 
-/// Returns whether an error of a consumer needs a person, so that its worker ends.
+/// Returns whether a consumer's error needs an operator, so that its worker must end.
 pub(crate) fn ends_worker(error: &Error) -> bool {
     matches!(
         error.kind(),
@@ -139,7 +139,7 @@ pub(crate) fn ends_worker(error: &Error) -> bool {
     )
 }
 
-/// The error for a task of a worker that has not returned.
+/// Returns the error for a worker task that ended without a result.
 pub(crate) fn lost_task(error: JoinError) -> Error {
     Error::new(Kind::Closed, format!("a task of the worker has ended early: {error}"))
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::Client;
 
-/// An election or a usual rebalance is over before this time.
+/// Time without progress after which an activity counts as stalled. An election or a usual rebalance is shorter.
 pub(crate) const STALL_TIME: Duration = Duration::from_secs(10);
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -40,7 +40,7 @@ impl Stall {
         }
     }
 
-    /// Notes the start and the reason of the longest among several waits. Short ones count as progress.
+    /// Records the start and the reason of the longest of several waits. Short waits count as progress.
     pub(crate) fn note_longest(&self, client: &Client, wait: Option<(Instant, String)>) {
         match wait {
             Some((since, reason)) if since.elapsed() >= STALL_TIME => self.note(client, since, reason),

@@ -93,7 +93,7 @@ impl Tls {
         Self { server_name: None, accepts_any_host: false, ..self }
     }
 
-    /// Returns properties that say the same on another host: PEM text without passwords, in place of files.
+    /// Returns these TLS settings as properties that work on another host: PEM text without passwords instead of files.
     #[doc(hidden)]
     pub fn as_properties(&self) -> Result<Vec<(String, String)>> {
         let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
@@ -242,7 +242,7 @@ fn crypto_provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
-/// Says in an error of TLS what is wrong. Other errors stay as they are.
+/// Rewrites a TLS error to say what is wrong. Other errors stay as they are.
 pub(crate) fn explain(error: io::Error) -> io::Error {
     let kind = error.kind();
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) {

@@ -16,7 +16,7 @@ macro_rules! numbered {
             /// All variants, in the order of their numbers.
             pub const ALL: &[Self] = &[$(Self::$variant,)*];
 
-            /// Returns the number in Kafka's protocol.
+            /// Returns the value's number in Kafka's protocol.
             pub fn number(self) -> i8 {
                 match self {
                     $(Self::$variant => $number,)*
@@ -85,25 +85,25 @@ numbered! {
 }
 
 numbered! {
-    /// What a rule protects.
+    /// The type of resource that an ACL protects.
     ResourceType {
-        /// A topic.
+        /// ACL resource type for topics.
         Topic = 2 "TOPIC",
-        /// A group.
+        /// ACL resource type for consumer and share groups.
         Group = 3 "GROUP",
         /// The cluster, whose only name is [`CLUSTER`].
         Cluster = 4 "CLUSTER",
-        /// A transactional id.
+        /// ACL resource type for transactional ids.
         TransactionalId = 5 "TRANSACTIONAL_ID",
-        /// A delegation token.
+        /// ACL resource type for delegation tokens.
         DelegationToken = 6 "DELEGATION_TOKEN",
-        /// A user.
+        /// ACL resource type for users.
         User = 7 "USER",
     }
 }
 
 numbered! {
-    /// Which resources the name of a rule stands for.
+    /// How an ACL's resource name is matched: literally or as a prefix.
     PatternType {
         /// The resource of that name, or all of them if it is `*`.
         Literal = 3 "LITERAL",
@@ -113,7 +113,7 @@ numbered! {
 }
 
 numbered! {
-    /// What a rule says.
+    /// Whether an ACL allows or denies.
     Permission {
         /// The rule forbids the operation. This wins over every permission.
         Deny = 2 "DENY",
@@ -145,20 +145,20 @@ pub const WILDCARD: &str = "*";
 /// The principal that stands for all users.
 pub const EVERYONE: &str = "User:*";
 
-/// One rule. All of its parts together identify it.
+/// One access control rule. All of its parts together identify it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Acl {
     /// The type of the resource.
     pub resource_type: ResourceType,
     /// The name of the resource, or its beginning.
     pub resource_name: String,
-    /// What the name stands for.
+    /// Whether the resource name is matched literally or as a prefix.
     pub pattern_type: PatternType,
     /// The principal, as in `User:orders`.
     pub principal: String,
     /// The client's address, its network as in `10.0.0.0/8`, or `*`.
     pub host: String,
-    /// The operation.
+    /// The operation that the rule allows or denies.
     pub operation: Operation,
     /// Whether the operation is permitted or forbidden.
     pub permission: Permission,
@@ -252,19 +252,19 @@ impl PatternFilter {
 /// Finds rules. A part that is not given fits every rule.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct AclFilter {
-    /// The type of the resource.
+    /// The resource type to match; `None` matches all.
     pub resource_type: Option<ResourceType>,
-    /// The name of the resource.
+    /// The resource name to match; `None` matches all.
     pub resource_name: Option<String>,
     /// How names are compared.
     pub pattern: PatternFilter,
-    /// The principal.
+    /// The principal to match; `None` matches all.
     pub principal: Option<String>,
     /// The host, spelt as in the rule.
     pub host: Option<String>,
-    /// The operation.
+    /// The operation to match; `None` matches all.
     pub operation: Option<Operation>,
-    /// The permission.
+    /// The permission to match; `None` matches all.
     pub permission: Option<Permission>,
 }
 

@@ -74,17 +74,17 @@ pub enum EncodeError {
     /// The version lacks a field that has a value.
     #[error("version {version} cannot carry field {field}")]
     Missing {
-        /// The field.
+        /// The name of the field that the version lacks.
         field: &'static str,
-        /// The version.
+        /// The version in which the message was to be encoded.
         version: i16,
     },
     /// The version does not allow null in this field.
     #[error("version {version} does not allow null for field {field}")]
     Null {
-        /// The field.
+        /// The name of the field that is null.
         field: &'static str,
-        /// The version.
+        /// The version in which the message was to be encoded.
         version: i16,
     },
     /// The value is longer than its length prefix allows.

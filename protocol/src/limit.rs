@@ -1,14 +1,14 @@
 //! The names of the limits of a prefix, in AlterLimits and DescribeLimits. Any other name is that of a topic setting.
 
-/// The name of the bound for the replication factor.
+/// The name of the prefix limit on the replication factor.
 pub const REPLICAS: &str = "replicas";
 
-/// Something that all names with a prefix use up together.
+/// A resource of which all names with a prefix share a limited total.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Amount {
     /// Bytes of all replicas.
     Disk,
-    /// Partitions.
+    /// The number of partitions.
     Partitions,
     /// Bytes of schemas.
     Schemas,
@@ -38,9 +38,9 @@ impl Amount {
 pub enum Fullness {
     /// Less than 80 % are used.
     Low,
-    /// 80 % are used.
+    /// At least 80 % of the limit is used.
     Near,
-    /// 98 % are used, so that the next request may not fit.
+    /// At least 98 % of the limit is used, so the next request may not fit.
     Full,
 }
 

@@ -54,7 +54,7 @@ pub enum CopyState {
     Copying,
     /// The mirror is paused.
     Paused,
-    /// No leader has reported.
+    /// No leader has reported the partition's state.
     Unknown,
     /// The source is unreachable or denies access, or this node cannot append. The leader tries again.
     Retrying,
@@ -106,7 +106,7 @@ impl CopyState {
     }
 }
 
-/// How much a finding about a mirror matters.
+/// The severity of a problem that a mirror reports.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Severity {
     /// Nothing has to be done.

@@ -15,16 +15,16 @@ pub enum NodeFault {
     Isolated(i32),
     /// Heartbeats arrive, but entries do not.
     LostEntries {
-        /// The sender.
+        /// The id of the sending node.
         from: i32,
-        /// The receiver.
+        /// The id of the receiving node.
         to: i32,
     },
     /// Heartbeats do not arrive, although a third node gets them.
     LostHeartbeats {
-        /// The sender.
+        /// The id of the sending node.
         from: i32,
-        /// The receiver.
+        /// The id of the receiving node.
         to: i32,
     },
     /// The node's disk is much slower than those of most nodes.

@@ -50,21 +50,21 @@ impl AcknowledgeType {
 
 /// The headers of a dead letter (KIP-1191). All values are text.
 pub mod letter {
-    /// What the names of all these headers begin with.
+    /// The prefix of the names of all dead letter headers.
     pub const PREFIX: &str = "__dlq.errors.";
-    /// Name of the record's topic.
+    /// Dead letter header with the name of the failed record's topic.
     pub const TOPIC: &str = "__dlq.errors.topic";
     /// Id of the record's topic, as a UUID with hyphens. Kafka does not write it.
     pub const TOPIC_ID: &str = "__dlq.errors.topic.id";
     /// A leader epoch in which the record had its offset. Kafka does not write it.
     pub const LEADER_EPOCH: &str = "__dlq.errors.leader.epoch";
-    /// The record's partition.
+    /// Dead letter header with the failed record's partition.
     pub const PARTITION: &str = "__dlq.errors.partition";
-    /// The record's offset.
+    /// Dead letter header with the failed record's offset.
     pub const OFFSET: &str = "__dlq.errors.offset";
-    /// The group or subscription that gave up.
+    /// Dead letter header with the group or subscription that gave up on the record.
     pub const GROUP: &str = "__dlq.errors.group";
-    /// How often the record was delivered.
+    /// Dead letter header with the number of times that the record was delivered.
     pub const DELIVERY_COUNT: &str = "__dlq.errors.delivery.count";
     /// Why the record failed.
     pub const MESSAGE: &str = "__dlq.errors.message";

@@ -14,7 +14,7 @@ pub enum StorageError {
     /// A disk operation failed.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// The operation.
+        /// The disk operation that failed.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
@@ -24,11 +24,11 @@ pub enum StorageError {
     /// Stored data fails its check.
     #[error("{} is damaged at byte {position}: {reason}", path.display())]
     Corrupt {
-        /// Which file.
+        /// The damaged file.
         path: PathBuf,
         /// The position of the damage.
         position: u64,
-        /// The reason.
+        /// What is wrong with the data.
         reason: String,
     },
     /// The caller's request does not fit the log, for instance an entry that does not follow the last one. This is a
@@ -65,7 +65,7 @@ pub enum StorageError {
     /// A frame was written by a newer version.
     #[error("{} has {what} at byte {position}: start the newer version that wrote it", path.display())]
     NewerFrame {
-        /// Which file.
+        /// The file that contains the frame.
         path: PathBuf,
         /// The position of the frame.
         position: u64,
@@ -75,7 +75,7 @@ pub enum StorageError {
     /// A file has a format that this version cannot read.
     #[error("{} has format version {found}; this version reads up to {known}", path.display())]
     UnknownFormat {
-        /// Which file.
+        /// The file with the unknown format.
         path: PathBuf,
         /// The file's format version.
         found: u8,

@@ -49,7 +49,8 @@ pub struct JournalFile {
     pub length: u64,
     /// The file's valid records, in order.
     pub records: Vec<JournalRecord>,
-    /// Where the last valid record is followed by an invalid one of the same lap.
+    /// The position of a torn write: where the last valid record is followed by an invalid one from the same use of the
+    /// file.
     pub torn: Option<u64>,
 }
 
@@ -141,7 +142,7 @@ pub enum IndexState {
     Bad {
         /// The position in the index file.
         position: u64,
-        /// The reason.
+        /// Why the index does not match its segment.
         reason: String,
     },
 }
@@ -174,7 +175,7 @@ pub struct IndexReport {
     pub next_offset: Offset,
     /// The highest timestamp.
     pub max_timestamp: Option<i64>,
-    /// Position, next offset, index, and the highest timestamp before it.
+    /// The index rows, each with its file position, next offset, Raft index, and the highest timestamp before it.
     pub rows: Vec<(u64, Offset, Index, Option<i64>)>,
     /// Position and length of each internal frame.
     pub own_frames: Vec<(u64, u32)>,

@@ -6,7 +6,7 @@ use std::time::Duration;
 pub const BLOCK: usize = 4096;
 /// Length of a directory's first journal file. Small, so that the first start takes milliseconds.
 pub const FIRST_JOURNAL_BYTES: u64 = 1 << 20;
-/// A journal file takes at most this fraction of the file system. There may be a dozen files.
+/// A journal file takes at most the file system's size divided by this. There may be a dozen such files.
 pub const JOURNAL_FILE_PART: u64 = 32;
 /// The size of the writes that zero a new journal file. Larger writes would create large pages in the page cache, and
 /// each later flush visits all blocks of the page that it touches.
@@ -80,12 +80,12 @@ pub const WIDEST_COLD_READ_BYTES: u64 = 1 << 20;
 /// Write-back begins when the dirty bytes exceed this many pieces (units of background I/O). The kernel may write dirty
 /// bytes at any time, all at once.
 pub const DIRTY_PIECES: u64 = 4;
-/// Write-back lags once the dirty bytes exceed `DIRTY_PIECES` by this many pieces. Low-priority work is then throttled,
-/// and so are producers that saturate the disk.
+/// Write-back counts as falling behind once the dirty bytes exceed `DIRTY_PIECES` by this many write-back pieces.
+/// Low-priority work is then throttled, and so are producers that saturate the disk.
 pub const LAGGING_PIECES: u64 = 8;
-/// At the limit of unsynced bytes, a piece of write-back is this many times as large as a normal piece.
+/// At the limit of unsynced bytes, each write of background write-back is this many times as large as usual.
 pub const URGENT_PIECES: u64 = 4;
-/// How often a log that keeps growing is written back before its sync takes the rest.
+/// Maximum number of write-back passes over a log that keeps growing, before an fsync writes the rest.
 pub const WRITE_BACK_PASSES: usize = 8;
 /// The most logs that are synced together in the background.
 pub const PARALLEL_SYNC_LOGS: usize = 64;

@@ -41,9 +41,9 @@ pub use crate::snapshots::Snapshot;
 /// How much of each batch a scan returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Batches {
-    /// Only the header.
+    /// The scan returns only each batch's header.
     Headers,
-    /// All bytes, with the CRC checked.
+    /// The scan returns whole batches, with their CRC checked.
     Whole,
 }
 
@@ -52,7 +52,7 @@ pub enum Batches {
 pub enum HeaderTimestamps {
     /// A leader has compared the header's timestamp with the records.
     Checked,
-    /// The header's timestamp may be only the producer's claim, so the log reads the records.
+    /// The header's timestamp is unverified and may be wrong, so the log has to read the records.
     Claimed,
 }
 
@@ -63,7 +63,7 @@ pub struct ActiveSegment {
     pub bytes: u64,
     /// The timestamp of the first batch that has one.
     pub first_timestamp: Option<Timestamp>,
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// The segment's highest timestamp, partly taken from batch headers without checking their records.
     pub max_timestamp: Option<Timestamp>,
 }
 
@@ -269,7 +269,7 @@ impl Log {
         snapshots::load(self.shared.files.disk(), &self.shared.dir, at_most)
     }
 
-    /// Has the device read the end of the log if that is not in memory. The next append would wait for it.
+    /// Starts reading the last page of the log if it is not cached. The next append would otherwise wait for it.
     pub fn prefetch_end(&self) {
         let Some(segment) = self.active() else { return };
         // The append reports an error.
@@ -357,7 +357,8 @@ impl Log {
         self.push_run(segment, start, entry, next_offset, truncations);
     }
 
-    /// Extends the last change if the frame directly follows it; else starts a new one.
+    /// Adds an appended frame to the pending journal changes, extending the last change if the frame directly follows
+    /// it.
     fn push_run(&mut self, segment: &Segment, start: u64, entry: &LogEntry, next_offset: Offset, truncations: u64) {
         if let Some(Change::Append(run)) = self.changes.last_mut()
             && run.start.segment == segment.first_index
@@ -541,7 +542,7 @@ impl LogHandle {
         self.0.state.read().unsynced()
     }
 
-    /// Notes that a record with these changes is durable.
+    /// Notes that a journal record with these changes of the log is durable.
     pub(crate) fn note_journalled(&self, changes: &[Change]) {
         let state = self.0.state.read();
         for change in changes {

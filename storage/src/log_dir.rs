@@ -55,7 +55,8 @@ pub(crate) fn sent_path(logs: &Path, name: &str, number: u64) -> PathBuf {
     logs.join(format!("{name}.{number}{SENT}"))
 }
 
-/// Deletes leftover directories. Installs a received log if `counts` says that the journal mentions it.
+/// Deletes leftover log directories. Installs a log received from another node if `counts` says that the journal lists
+/// it.
 pub(crate) fn clean_up(
     disk: &dyn Disk,
     logs: &Path,

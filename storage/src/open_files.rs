@@ -28,7 +28,8 @@ use crate::parallel::map_in_parallel;
 const SLOTS_TO_CHECK: usize = 8;
 /// How many files with unsynced bytes to sync and close at once.
 const CLOSED_AT_ONCE: usize = 64;
-/// Closed files leave the queue each time that it has doubled, but not before it has this length.
+/// Minimum length of the open-file queue at which closed files are pruned from it. They are pruned each time it
+/// doubles.
 const LEAST_PRUNED_SLOTS: usize = 256;
 
 /// The open files and indexes of a store.
@@ -60,7 +61,7 @@ struct FileCache<T: ?Sized> {
     prune_at: AtomicUsize,
 }
 
-/// Holds a file if it is open.
+/// A cache slot that holds a file while it is open.
 pub(crate) struct Slot<T: ?Sized> {
     open: Mutex<Option<Arc<T>>>,
     is_used: AtomicBool,
@@ -277,7 +278,8 @@ impl<T: ?Sized> Slot<T> {
         self.mark_dirty();
     }
 
-    /// Ends a write, once the segment knows the bytes. They are unsynced, even if a sync finished during the write.
+    /// Ends a write, after the segment has recorded the new bytes. They count as unsynced, even if an fsync finished
+    /// meanwhile.
     pub(crate) fn end_writing(&self) {
         self.mark_dirty();
         if self.is_being_written() {
@@ -294,7 +296,7 @@ impl<T: ?Sized> Slot<T> {
         self.is_dirty.store(is_dirty, Ordering::Release);
     }
 
-    /// Marks all bytes that the segment knows as synced.
+    /// Marks all bytes that the segment has recorded as synced, so that the file may be closed.
     pub(crate) fn mark_synced(&self) {
         self.is_dirty.store(false, Ordering::Release);
     }

@@ -159,7 +159,7 @@ impl RecoveredLog {
         Ok(())
     }
 
-    /// Marks the log as synced, with all names.
+    /// Marks the recovered log as durable, including the names of its files.
     pub(crate) fn mark_durable(&self) {
         if self.damage.is_none() {
             let segments = &mut self.log.shared.state.write().segments;
@@ -210,7 +210,7 @@ fn continues_log(segment: &Segment, reached: Option<Cursor>) -> bool {
     segment.first_index == reached.index && first_term.is_some_and(|first| first.epoch >= reached.term)
 }
 
-/// The first invalid position.
+/// The first invalid position that recovery found in a log.
 #[derive(Clone)]
 struct Corruption {
     path: PathBuf,

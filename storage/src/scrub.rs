@@ -24,11 +24,11 @@ const EMPTY_LOG_COST: u64 = 4096;
 /// The cost of opening a segment and checking its index, in bytes of the scrub's budget.
 const SEGMENT_COST: u64 = 256 << 10;
 
-/// The progress of a pass over all logs.
+/// The progress of the scrub, a background pass that verifies the checksums of all logs.
 #[derive(Default)]
 pub(crate) struct Scrub(Mutex<ScrubCursor>);
 
-/// Where to continue.
+/// The position at which the scrub continues.
 #[derive(Default)]
 struct ScrubCursor {
     log: LogId,
@@ -38,7 +38,7 @@ struct ScrubCursor {
     inside: Option<(Weak<ListedSegment>, Cursor)>,
 }
 
-/// The result of one call.
+/// The result of one step of the scrub.
 #[derive(Debug, Default)]
 pub struct ScrubResult {
     /// Bytes read and found valid.

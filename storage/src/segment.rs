@@ -62,7 +62,7 @@ pub(crate) struct Segment {
     /// Checksum of the frame headers, once the segment is sealed. It identifies equal files on other nodes.
     pub(crate) checksum: OnceLock<u32>,
     pub(crate) content: RwLock<SegmentContent>,
-    /// Bytes that may be sent without reading them.
+    /// The byte ranges that were recently written or verified, and may be sent without checking their CRCs again.
     pub(crate) trust: Arc<Mutex<Trust>>,
     /// Where the last write-back ended.
     written_back: AtomicU64,
@@ -186,7 +186,7 @@ impl Segment {
         Self::new(Arc::clone(&self.files), self.path.clone(), self.base_offset, self.first_index, Some(file))
     }
 
-    /// The open files and cached indices of the store.
+    /// Returns the store's cache of open files and indexes.
     pub(crate) fn files(&self) -> &OpenFiles {
         &self.files
     }
@@ -298,7 +298,7 @@ impl Segment {
         self.slot.sync(self.file()?.as_ref()).context("sync", &self.path)
     }
 
-    /// Writes existing bytes again.
+    /// Writes existing bytes of the segment again, so that the next fsync covers them.
     pub(crate) fn rewrite(&self, from: u64, end: u64) -> Result<(), StorageError> {
         if from == end {
             return Ok(());

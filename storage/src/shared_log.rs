@@ -67,7 +67,7 @@ pub(crate) struct SharedLog {
     pub(crate) state: RwLock<State>,
     /// Held during a sync: one at a time.
     pub(crate) syncing: Mutex<()>,
-    /// Whether the directory has names that are not durable.
+    /// Whether the log's directory has entries that are not fsynced yet.
     pub(crate) has_new_names: AtomicBool,
     /// Unsynced bytes of all logs in the data directory.
     unsynced: Arc<AtomicU64>,
@@ -139,7 +139,7 @@ impl SharedLog {
         self.state.read().segments.all().iter().map(|segment| info(segment, &segment.overview())).collect()
     }
 
-    /// An error for a request that does not fit the log.
+    /// Returns the error for a call that is invalid in the log's current state.
     pub(crate) fn misuse(&self, reason: String) -> StorageError {
         StorageError::Misuse { log: self.name.clone(), reason }
     }
@@ -299,7 +299,7 @@ impl State {
         }
     }
 
-    /// The checkpoint that holds once all current entries are synced.
+    /// Returns the checkpoint that will be valid once all current entries are synced.
     pub(crate) fn checkpoint(&self) -> Checkpoint {
         let end =
             self.segments.active().map(|active| active.position_at(active.content.read().end)).unwrap_or_default();

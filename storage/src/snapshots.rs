@@ -13,7 +13,7 @@ use crate::error::{Context, StorageError};
 /// A bit that marks the number of a temporary snapshot file. No Raft index is large enough to have it.
 const UNFINISHED: u64 = 1 << 63;
 
-/// The state of a machine as of an entry, with the members of its Raft group.
+/// A snapshot of a log's state machine as of an entry, with the members of its Raft group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Snapshot {
     /// The last entry included.
@@ -22,7 +22,7 @@ pub struct Snapshot {
     pub next_offset: Offset,
     /// Voters and learners, as the caller encodes them.
     pub membership: Bytes,
-    /// The machine's own bytes.
+    /// The serialized state of the state machine.
     pub machine: Bytes,
 }
 
@@ -38,7 +38,7 @@ impl Snapshot {
         out.freeze()
     }
 
-    /// Encodes all that comes before the machine's bytes.
+    /// Encodes the part of the snapshot file that precedes the state machine's bytes.
     fn encode_head(&self) -> BytesMut {
         let mut out = BytesMut::new();
         out.put_u64(self.id.index.0);

@@ -172,7 +172,7 @@ pub struct Store {
     journal_file_bytes: u64,
     /// Held while a journal record is written and synced: one at a time.
     flushing: Mutex<()>,
-    /// Checkpoints of the last flush, for the next record.
+    /// Checkpoints from the last flush, to be written in the next journal record.
     deferred: Mutex<Vec<LogChanges>>,
     sync_threads: SyncThreads,
     /// The threads for the fsyncs of maintenance. They are separate so that a flush never queues behind them.

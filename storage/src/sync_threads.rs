@@ -21,7 +21,7 @@ pub(crate) struct SyncThreads {
     threads: Mutex<Vec<Sender<Job>>>,
 }
 
-/// Logs that several threads work through.
+/// A list of logs that several threads fsync in parallel.
 struct Work {
     logs: Vec<LogHandle>,
     next: AtomicUsize,

@@ -14,7 +14,7 @@ pub(crate) struct TermStart {
     pub(crate) from_offset: Offset,
 }
 
-/// The first entries of a log's terms, oldest first.
+/// The first entry of each Raft term in a log, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Terms(Vec<TermStart>);
 

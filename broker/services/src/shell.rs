@@ -82,7 +82,7 @@ pub struct Shell {
     pub provider: IdentityProvider,
     /// The logins of browsers that only this node knows, until it restarts.
     pub own_logins: Mutex<Logins>,
-    /// Sends the requests of subscriptions.
+    /// The HTTP client that sends the requests of push subscriptions.
     pub endpoints: HttpClient,
     pub deliveries: Deliveries,
     pub backups: Backups,

@@ -12,7 +12,7 @@ use super::topics::missing_result;
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
-/// Stands for every value in a filter.
+/// The number that matches every value in an ACL filter.
 const ANY: i8 = 1;
 
 impl Admin {

@@ -19,14 +19,14 @@ use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to answer.
 const NODE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Equal events of different nodes within this time are one event.
+/// Identical events from different nodes within this time are merged into one.
 const SAME_EVENT_MS: u64 = 5000;
 
 /// How serious an event is.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[non_exhaustive]
 pub enum EventLevel {
-    /// Something happened as it should.
+    /// A normal event.
     #[default]
     Info,
     /// Something that an operator should look at.
@@ -258,7 +258,8 @@ fn event(node: i32, DescribedEvent { timestamp_ms, level, message, fields, .. }:
     Event { timestamp_ms, nodes: vec![node], level: EventLevel::from_name(&level).unwrap_or_default(), message, fields }
 }
 
-/// Appends the events of single nodes, ordered by time. One that another node has logged only adds its node there.
+/// Merges the events of single nodes, ordered by time. An event that several nodes logged appears once, with all of
+/// them.
 fn merged(mut events: Vec<Event>, mut new: Vec<Event>) -> Vec<Event> {
     new.sort_by_key(|event| (event.timestamp_ms, event.nodes[0]));
     let text = |event: &Event| (event.message.clone(), event.fields.clone());

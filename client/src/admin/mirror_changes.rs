@@ -24,15 +24,15 @@ const TIMEOUT: Duration = Duration::from_secs(150);
 pub struct MirrorPlan {
     /// The id of the source.
     pub source_cluster_id: String,
-    /// The topics.
+    /// The topics that the mirror would copy.
     pub topics: Vec<PlannedTopic>,
-    /// The number of groups.
+    /// The number of groups that the mirror would copy.
     pub groups: Option<i64>,
-    /// The number of ACLs.
+    /// The number of ACLs that the mirror would copy.
     pub acls: Option<i64>,
-    /// The number of quotas.
+    /// The number of quotas that the mirror would copy.
     pub quotas: Option<i64>,
-    /// The number of schemas.
+    /// The number of schemas that the mirror would copy.
     pub schemas: Option<i64>,
     /// How many bytes of topics fit into this cluster, with all their replicas.
     pub free_bytes: Option<i64>,
@@ -54,7 +54,7 @@ pub struct PlannedTopic {
     pub bytes: Option<i64>,
 }
 
-/// The result of one attempt to promote.
+/// The result of one attempt to promote mirrored topics, which makes them writable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use]
 #[non_exhaustive]
@@ -80,7 +80,7 @@ pub enum PromotionOutcome {
     Stopped,
 }
 
-/// Where a partition ends on both sides.
+/// A mirrored partition's end offsets, here and at the source.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionEnd {

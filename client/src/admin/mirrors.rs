@@ -18,7 +18,7 @@ use crate::error::{Error, Kind, Result, check_code};
 /// How long a node may take to report its partitions.
 const NODE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A mirror.
+/// A mirror, which continuously copies topics from another cluster.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Mirror {

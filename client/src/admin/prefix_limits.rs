@@ -17,13 +17,15 @@ use crate::error::{Result, check_code};
 pub struct PrefixLimit {
     /// The prefix of the names that the limit applies to.
     pub prefix: String,
-    /// `disk`, `partitions` or `schemas` for an amount; `replicas` or a topic setting for a bound.
+    /// The limit's name: `disk`, `partitions` or `schemas` for a total amount; `replicas` or a topic setting for a
+    /// bound on each topic.
     pub name: String,
-    /// A number for an amount. A bound is a range such as `1..3` or `..3`, or the allowed words with commas between them.
+    /// The limit: a number for a total amount. A bound on each topic is a range such as `1..3` or `..3`, or a
+    /// comma-separated list of allowed values.
     pub value: String,
-    /// How much of an amount is in use.
+    /// The current usage, if this is a limit on a total amount.
     pub used: Option<u64>,
-    /// The first ten topics that are outside a bound.
+    /// The first ten topics whose settings violate this limit.
     pub topics_outside: Vec<String>,
 }
 

@@ -51,7 +51,7 @@ pub struct NodeBucket {
     pub read_failure: Option<(Duration, String)>,
 }
 
-/// What the object `owner` says, which decides whether a cluster may change its objects.
+/// The owner of a bucket's objects according to its `owner` object, which decides whether a cluster may change them.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum BucketOwner {
@@ -73,7 +73,7 @@ pub enum BucketOwner {
 pub struct Backup {
     /// The time between two backups.
     pub interval: Duration,
-    /// Everything older than this is in the bucket. A new leader does not know it before its first backup.
+    /// The age of the backup: everything older is in the bucket. A new leader does not know it before its first backup.
     pub age: Option<Duration>,
     /// How long the node has been the leader.
     pub led_for: Duration,
@@ -116,7 +116,7 @@ pub struct RemotePartition {
 }
 
 impl Backup {
-    /// Returns the age, or how long the leader has been without a backup.
+    /// Returns the age of the last backup or, if that is unknown, how long the node has been the leader.
     pub fn age_or_wait(&self) -> Duration {
         self.age.unwrap_or(self.led_for)
     }

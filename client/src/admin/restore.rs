@@ -32,9 +32,9 @@ const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Restore {
-    /// A whole cluster into this one, which must be empty. The text is its id, or `s3://NAME/PREFIX/ID`.
+    /// Restore a whole cluster into this one, which must be empty. The text is its id, or `s3://NAME/PREFIX/ID`.
     Cluster(String),
-    /// One topic, also a deleted one.
+    /// Restore one topic, which may have been deleted.
     Topic {
         /// The cluster that had the topic, as for [`Restore::Cluster`], unless that is this one.
         cluster: Option<String>,
@@ -43,7 +43,8 @@ pub enum Restore {
         /// The name of the restored topic. If this is empty, it keeps its old name.
         new_name: String,
     },
-    /// Own the cluster's folder in the bucket, and those of the clusters that it was restored from. They can no longer upload.
+    /// Take ownership of the cluster's folder in the bucket, and of those of the clusters that it was restored from.
+    /// Those clusters can no longer upload.
     TakeOver,
     /// Give up the restore of a cluster, and keep what has come back so far.
     Cancel,
@@ -73,7 +74,8 @@ pub struct RestoreOptions {
     pub at_ms: Option<i64>,
     /// Restore from the abandoned backup series with this number.
     pub history: Option<u32>,
-    /// Restore a topic of another cluster or history without its schemas, even if their ids mean others here.
+    /// Restore a topic of another cluster or history without its schemas, even if their ids refer to other schemas
+    /// here.
     pub skips_schemas: bool,
 }
 
@@ -85,7 +87,7 @@ pub struct BackupReport {
     pub bucket: String,
     /// In a listing: the clusters in the bucket, the newest backup first.
     pub clusters: Vec<ClusterBackup>,
-    /// In a listing, the deleted topics that can be restored. Otherwise the topics that come back.
+    /// The deleted topics that can be restored, if backups were listed. For a restore, the topics that it brings back.
     pub topics: Vec<TopicBackup>,
     /// What does not come back, and what else an operator should know.
     pub warnings: Vec<RestoreWarning>,
@@ -161,7 +163,7 @@ pub struct TopicBackup {
     pub earliest_ms: Option<i64>,
 }
 
-/// How far the bucket has a partition.
+/// The offset up to which the bucket has a backup of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupEnd {
@@ -169,7 +171,7 @@ pub struct BackupEnd {
     pub partition: i32,
     /// The offset after the last record.
     pub offset: i64,
-    /// Whether no object is missing.
+    /// Whether the partition's backup is complete, with no object missing from the bucket.
     pub is_whole: bool,
 }
 

@@ -10,7 +10,7 @@ pub enum RestoreOperation {
     Cluster = 1,
     /// Restore one topic.
     Topic = 2,
-    /// Take the bucket over.
+    /// Take ownership of the cluster's folder in the bucket, so that its previous owner can no longer upload.
     TakeOver = 3,
     /// Give up the restore of a cluster.
     Cancel = 4,

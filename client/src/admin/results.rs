@@ -20,7 +20,7 @@ pub(super) fn only<T>(results: Vec<Result<T>>) -> Result<T> {
     results.into_iter().next().ok_or_else(missing_result)?
 }
 
-/// Returns a number, unless it stands for an unknown one.
+/// Returns a number from a response, or `None` if it is negative, which means "unknown".
 pub(super) fn known(number: i64) -> Option<i64> {
     (number >= 0).then_some(number)
 }

@@ -99,7 +99,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Logs in.
+    /// Authenticates with SASL.
     pub fn sasl(mut self, sasl: Sasl) -> Self {
         self.settings.sasl = Arc::new(sasl);
         self
@@ -215,7 +215,7 @@ impl ClientBuilder {
         Ok(addresses)
     }
 
-    /// Checks the settings, and returns what connects to single addresses with them.
+    /// Checks the settings, and returns a prober that uses them to connect to single addresses.
     #[doc(hidden)]
     pub fn prober(mut self) -> Result<Prober> {
         Ok(Prober { bootstrap: self.check()?, settings: self.settings })

@@ -6,7 +6,7 @@ use super::Client;
 use crate::denial::{Denial, denied_type};
 use crate::error::{Error, Kind, Result};
 
-/// Adds to an error what the client needs for a request.
+/// Adds to an authorization error which permission the request needs.
 pub(crate) trait Needs {
     /// If the broker denied something, the error says that the client needs `operation` on the topic or group `name`.
     fn needs(self, client: &Client, operation: Operation, name: &str) -> Self;

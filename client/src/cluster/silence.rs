@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{ASK_LAST, Client, SILENT_BROKER};
 use crate::error::{Error, Kind, Result};
 
-/// How often the leaders of a topic are looked up while one of them is silent.
+/// How often the leaders of a topic are looked up while one of them does not respond.
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Client {
@@ -69,7 +69,7 @@ impl Client {
         }
     }
 
-    /// Returns the topics that no other overdue request has just looked up.
+    /// Returns the topics whose leaders should be looked up: those that no other overdue request has just looked up.
     fn take_due_lookups<'a>(&self, partitions: &'a [(String, i32)]) -> Vec<&'a str> {
         let mut lookups = self.shared.leader_lookups.lock();
         lookups.retain(|_, started| started.elapsed() < LOOKUP_INTERVAL);
@@ -84,7 +84,7 @@ impl Client {
         topics
     }
 
-    /// Makes requests that any broker can handle go to the others first.
+    /// Notes that a broker does not respond, so that requests which any broker can handle go to the others first.
     pub(crate) fn note_silence(&self, broker: i32) {
         self.shared.silent.lock().insert(broker, Instant::now() + ASK_LAST);
     }

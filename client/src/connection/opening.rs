@@ -23,7 +23,7 @@ use crate::tls;
 /// Version of the first ApiVersions request: the lowest that names the client.
 pub(crate) const API_VERSIONS_VERSION: i16 = 3;
 
-/// What to do about a port with TLS.
+/// The advice for a client that connected to a TLS port without TLS.
 pub(crate) const SPEAKS_TLS: &str = "it speaks TLS: add --tls, or security.protocol=ssl to the settings of a client";
 
 /// A socket, with or without TLS.

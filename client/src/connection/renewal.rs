@@ -14,12 +14,13 @@ use super::{Completion, InFlight, Outgoing, PendingResponse, Settings, decode, d
 use crate::error::{Error, Kind, Result};
 use crate::sasl::{Exchange, Mechanism, Refusal, Sasl, log_in};
 
-/// The part of a session after which it is renewed, in percent: different for each connection, as in Kafka's clients.
+/// The range for the share of a session's lifetime after which a connection re-authenticates, in percent. It varies by
+/// connection, as in Kafka's clients.
 const PART: std::ops::Range<u32> = 85..95;
 /// The correlation id of re-authentication requests. Other requests have smaller ones for a long time.
 const CORRELATION_ID: i32 = i32::MAX;
 
-/// The next login of a connection.
+/// The scheduled re-authentication of a connection.
 pub(crate) struct Renewal {
     sasl: Arc<Sasl>,
     mechanism: Mechanism,
@@ -73,7 +74,7 @@ pub(crate) async fn due(renewal: Option<&Renewal>) {
     }
 }
 
-/// A connection whose earlier requests are still being answered.
+/// A connection that re-authenticates while its earlier requests are still being answered.
 struct SharedWire<'a, W> {
     renewal: &'a Renewal,
     write: &'a mut W,

@@ -14,7 +14,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 /// A stream to a broker that is being opened.
 pub type Opening = Pin<Box<dyn Future<Output = io::Result<Box<dyn Duplex>>> + Send>>;
 
-/// Opens streams on which the brokers know the client already.
+/// Opens already authenticated streams to brokers, for a client that runs inside a broker.
 pub struct Connector {
     /// The broker that gets all requests that any broker can handle.
     pub home: i32,

@@ -7,7 +7,7 @@ use highwater_protocol::api::ApiKey;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// Until when a broker does not read from a connection.
+/// The time until which a broker throttles a connection, and does not read from it.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Option<Instant>>);
 
@@ -40,7 +40,7 @@ impl Throttle {
         self.0.lock().map_or(start, |until| until.max(start))
     }
 
-    /// Completes when the broker reads again.
+    /// Completes when the broker's throttling of the connection has ended.
     pub(crate) async fn pass(&self) {
         loop {
             let until = *self.0.lock();

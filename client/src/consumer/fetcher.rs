@@ -107,7 +107,8 @@ pub(crate) struct Fetcher {
     connections: HashMap<i32, Connection>,
     stale_topics: BTreeSet<String>,
     is_refreshing: bool,
-    /// Grows only while metadata is unavailable too, so that it does not delay the change to a new leader.
+    /// The retry backoff. It grows only while metadata is unavailable too, so that it does not delay a change of
+    /// leader.
     backoff: Backoff,
     /// Batches that wait for space in the buffer before they are decompressed. Their partitions count as fetching.
     undecoded: VecDeque<Undecoded>,

@@ -101,7 +101,7 @@ pub struct Consumer {
     /// An error to return with the next call, because records came before it.
     pending_error: Option<Error>,
     is_ended: bool,
-    /// Slots of the partitions whose records were returned since the last request for a record.
+    /// The slot numbers of the partitions whose records were returned since the application last asked for a record.
     unprocessed: Vec<usize>,
     /// Since when a group member has returned records without letting other tasks run.
     busy_since: Option<Instant>,

@@ -8,7 +8,7 @@ use super::StartFrom;
 use crate::cluster::{Client, RETRY_BACKOFF, Topic};
 use crate::fetched::partitions::{PartitionState, Shared};
 
-/// The longest time between two checks. Until the next one, the consumer's lag leaves out an added partition.
+/// The longest time between two checks for added partitions. Until the next one, the consumer's lag leaves them out.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The topics of which a consumer reads all partitions.
@@ -21,7 +21,7 @@ pub(super) struct WholeTopics {
 }
 
 impl WholeTopics {
-    /// Adds their new partitions to those of the consumer, until this future is dropped.
+    /// Adds new partitions of these topics to the consumer's assignment, until this future is dropped.
     pub(super) async fn follow(self, metadata_max_age: Duration) {
         if self.names.is_empty() {
             return;

@@ -25,7 +25,7 @@ pub struct ConsumerBatch {
     bytes: Bytes,
     /// Where the records begin that were not returned yet.
     position: usize,
-    /// Records before this offset do not count.
+    /// Records before this offset are skipped.
     first_offset: i64,
     last_offset: i64,
     records: usize,

@@ -171,7 +171,7 @@ pub(crate) struct FetchedRecords {
     pub(crate) slot: usize,
     pub(crate) position_version: u64,
     pub(crate) next_offset: i64,
-    /// The epoch of the last batch, which may be a transaction marker.
+    /// The leader epoch of the last fetched batch, which may be a transaction marker.
     pub(crate) leader_epoch: i32,
     pub(crate) bytes: usize,
     /// The fetched batches. None of them is empty.

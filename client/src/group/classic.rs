@@ -50,7 +50,7 @@ pub(super) struct ClassicMember {
     backoff: Backoff,
 }
 
-/// Why a stable generation ended.
+/// Why a stable generation of a classic group ended.
 enum Next {
     Join,
     Evicted,

@@ -52,7 +52,7 @@ pub(super) struct ConsumerProtocolMember {
     /// A heartbeat was sent, so the coordinator may know this member.
     has_sent_heartbeat: bool,
     interval: Duration,
-    /// The error that another member uses this instance id was reported.
+    /// Whether the error that another member uses this instance id has been reported.
     has_reported_conflict: bool,
 }
 

@@ -13,7 +13,7 @@ use super::offsets::TIMEOUT;
 use super::{Assignor, Group, PartitionSet, TopicPartition};
 use crate::fetched::partitions::PartitionState;
 
-/// How long the whole group waits for the calls of a worker.
+/// How long a rebalance waits for the running handler calls of a worker.
 const CALL_GRACE: Duration = Duration::from_secs(3);
 const CALL_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -30,7 +30,7 @@ impl Group {
         states.iter().filter(|state| state.is_owned && !state.is_active).map(PartitionState::name).collect()
     }
 
-    /// Revokes partitions, but keeps those with long calls. Returns the revoked ones.
+    /// Revokes partitions, except those with long-running handler calls. Returns the revoked ones.
     pub(super) async fn revoke_or_keep(self: &Arc<Self>, partitions: &PartitionSet) -> PartitionSet {
         let kept_before = self.kept();
         self.stop_delivery(partitions);

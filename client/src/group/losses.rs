@@ -51,7 +51,7 @@ impl Group {
         self.report_losses(|loss| loss.at >= since && (is_finished || loss.has_processed))
     }
 
-    /// Forgets all losses. Fails if one of them counts.
+    /// Clears the recorded losses of uncommitted records. Fails if one of them has to be reported to the application.
     fn report_losses(&self, counts: impl Fn(&Loss) -> bool) -> Result<()> {
         let losses = std::mem::take(&mut *self.losses.lock());
         losses.iter().find(|(_, loss)| counts(loss)).map_or(Ok(()), |(partition, _)| Err(self.revoked(partition)))

@@ -77,7 +77,7 @@ pub(crate) struct GroupSettings {
     pub(crate) metadata_max_age: Duration,
     pub(crate) rack: Option<String>,
     pub(crate) listener: Listener,
-    /// Reaches the worker, if the member belongs to one.
+    /// The channel to the worker that runs this member, if there is one.
     pub(crate) worker: Option<mpsc::Sender<DrainRequest>>,
 }
 

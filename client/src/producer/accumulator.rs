@@ -255,7 +255,7 @@ impl Accumulator {
             .collect()
     }
 
-    /// Lets all batches be sent without lingering. Returns whether that is news to the sender.
+    /// Lets all batches be sent without lingering. Returns whether the sender has to be woken.
     pub(crate) fn hurry(&mut self) -> bool {
         let mut is_news = false;
         for queue in self.queues.values_mut() {
@@ -386,7 +386,7 @@ impl Accumulator {
         Some(OutgoingBatch { number: batch.number, contents, producer: queue.identity.zip(batch.sequence) })
     }
 
-    /// Keeps the bytes of a batch in flight, for a retry.
+    /// Stores the encoded bytes of a batch in flight, for a retry.
     pub(crate) fn keep(&mut self, target: &NamedPartition, number: u64, bytes: Bytes) {
         if let Some(batch) = self.queues.get_mut(target).and_then(|queue| queue.batch(number)) {
             batch.contents = Contents::Sealed(bytes);

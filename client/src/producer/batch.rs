@@ -44,7 +44,7 @@ pub(super) struct Batch {
     pub(super) sequence: Option<i32>,
     /// The broker may have written the batch in an earlier attempt.
     pub(super) possibly_written: bool,
-    /// This is half of a batch that was too large.
+    /// Whether this batch is half of one that was too large.
     pub(super) is_split: bool,
     /// Why the last attempt failed.
     pub(super) last_error: Option<Error>,

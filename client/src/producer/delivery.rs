@@ -64,14 +64,14 @@ impl Promise {
         Delivery { receipt: Arc::clone(&self.0), index, waker: None, timestamp }
     }
 
-    /// Sets the result, unless there is one.
+    /// Sets the batch's result, unless it already has one.
     pub(super) fn keep(&self, result: impl FnOnce() -> BatchResult) {
         self.0.result.get_or_init(result);
         let wakers = std::mem::take(&mut *self.0.wakers.lock());
         wakers.into_iter().for_each(Waker::wake);
     }
 
-    /// Leaves the first `at` records to one batch, and the others to another.
+    /// Splits the pending result when a batch is split: the first `at` records go to one batch, the others to another.
     pub(super) fn split(&self, at: u32, halves: [&Self; 2]) {
         self.keep(|| BatchResult::Split { at, halves: halves.map(|half| Arc::clone(&half.0)) });
     }

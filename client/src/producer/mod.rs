@@ -45,11 +45,11 @@ const IDEMPOTENCE: &str = "enable.idempotence=true";
 /// The replicas that must have a record before it is acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acks {
-    /// None: the producer does not learn whether the record arrived.
+    /// No acknowledgement (`acks=0`): the producer does not learn whether the record arrived.
     None,
-    /// The leader.
+    /// The leader acknowledges the record (`acks=1`).
     Leader,
-    /// All in-sync replicas.
+    /// The record is acknowledged once all in-sync replicas have it (`acks=all`).
     All,
 }
 
@@ -315,7 +315,7 @@ impl ProducerBuilder {
         self.start(shared, None)
     }
 
-    /// Limits the settings, and creates the buffer.
+    /// Clamps the producer's settings to their limits, and creates its buffer.
     fn prepare(&mut self) -> Arc<ProducerShared> {
         property::limit_durations([
             &mut self.batch_settings.linger,

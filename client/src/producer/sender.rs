@@ -120,7 +120,7 @@ struct SentBatches {
 }
 
 impl SentBatches {
-    /// Waits for the end of the request, unless the leader is silent and gets replaced.
+    /// Waits for the produce response, unless the leader does not respond and is replaced.
     async fn wait_for<T>(&self, end: impl Future<Output = Result<T>>) -> Result<T> {
         let partitions = || self.ids.iter().map(|(partition, _)| partition.clone()).collect();
         let result = self.client.unless_leader_changes(self.leader, Duration::ZERO, partitions, end).await;

@@ -65,7 +65,7 @@ pub(super) struct Session {
     /// How long a request is retried.
     max_block: Duration,
     state: Mutex<SessionState>,
-    /// Locked while partitions are added, so that an abort does not overtake them.
+    /// Locked while partitions are added to the transaction, so that an abort cannot overtake that request.
     adding: tokio::sync::Mutex<()>,
 }
 
@@ -429,7 +429,7 @@ impl Session {
         }
     }
 
-    /// Ends the session if the coordinator says that its epoch is over.
+    /// Ends the transactional session if the coordinator reports that the producer's epoch is fenced.
     fn note_fence(&self, error: Error) -> Error {
         if !matches!(error.code(), Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch)) {
             return error;

@@ -1,6 +1,6 @@
 //! The properties of librdkafka that this client has under another name, or not at all.
 
-/// Names that only librdkafka has, with those of Java.
+/// Property names that only librdkafka has, each with its name in the Java client.
 const SYNONYMS: [(&str, &str); 9] = [
     ("compression.codec", "compression.type"),
     ("fetch.message.max.bytes", "max.partition.fetch.bytes"),
@@ -13,7 +13,7 @@ const SYNONYMS: [(&str, &str); 9] = [
     ("socket.timeout.ms", "request.timeout.ms"),
 ];
 
-/// Switches, and the only position that they have in this client.
+/// Boolean librdkafka properties, each with the only value that this client supports.
 const FIXED_SWITCHES: [(&str, bool); 7] = [
     ("api.version.request", true),
     ("check.crcs", true),
@@ -29,12 +29,12 @@ pub fn javas_name(key: &str) -> &str {
     SYNONYMS.iter().find(|(name, _)| *name == key).map_or(key, |(_, javas)| *javas)
 }
 
-/// Returns whether the client always behaves as this switch asks.
+/// Returns whether the client always behaves as this value of a boolean property asks.
 pub(super) fn is_always(key: &str, is_on: bool) -> bool {
     FIXED_SWITCHES.contains(&(key, is_on))
 }
 
-/// Returns what to do in place of a property.
+/// Returns advice on what to use instead of an unsupported property.
 pub(super) fn advice(key: &str) -> Option<&'static str> {
     Some(match key {
         "batch.num.messages" | "sticky.partitioning.linger.ms" => "use batch.size, in bytes",

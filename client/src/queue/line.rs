@@ -45,7 +45,7 @@ impl Line {
         self.last_news.lock().is_some_and(|time| time.elapsed() < NEWS_TIME)
     }
 
-    /// Notes that the first receive waits at all leaders, until the result is dropped.
+    /// Marks the first receive call in line as waiting at all leaders, until the returned guard is dropped.
     pub(super) fn note_waiting(&self) -> Arc<()> {
         let waiting = Arc::new(());
         *self.waiting.lock() = Arc::downgrade(&waiting);

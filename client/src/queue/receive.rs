@@ -21,12 +21,12 @@ use crate::property::MAX_DURATION;
 
 /// Longest wait with the same metadata. New partitions are noticed after it.
 const LONGEST_WAIT: Duration = Duration::from_secs(10);
-/// Pause before waiting again at a leader whose records went to other workers.
+/// Pause before waiting again at a leader whose records were taken by other workers.
 const MISS_PAUSE: Duration = Duration::from_millis(5);
-/// Once it holds records, a receive turns to further leaders for this long.
+/// Once a receive call has records, it keeps asking further leaders for this long.
 const FILL_TIME: Duration = Duration::from_millis(250);
 
-/// What to receive.
+/// The options of a receive call on a queue: topics, limits and wait time.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Receive {

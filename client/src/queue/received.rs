@@ -34,7 +34,7 @@ pub struct Received {
 pub struct ReceivedRecord {
     /// The topic.
     pub topic: Arc<str>,
-    /// What settles the record. It also has the partition and the offset.
+    /// The receipt with which to acknowledge the record. It also has the partition and the offset.
     pub receipt: Receipt,
     /// Counts the deliveries of the record to this group, from 1.
     pub attempt: i32,
@@ -133,7 +133,7 @@ struct Batches {
     partition: i32,
     locked: Vec<LockedRange>,
     left: Bytes,
-    /// The offset after the batch that is open.
+    /// The offset after the batch that is being decoded.
     open_until: i64,
     /// The locked records of the current batch, by offset.
     open: std::result::Result<HashMap<i64, ConsumerRecord>, RecordsError>,
@@ -159,7 +159,7 @@ impl Batches {
         Err(Error::new(Kind::Corrupt, message))
     }
 
-    /// Opens the next batch, unless it ends before `offset`.
+    /// Starts to decode the next batch, unless it ends before `offset`.
     fn open_next(&mut self, offset: i64) {
         match Batch::split_off(&mut self.left) {
             Ok(batch) if batch.header.next_offset().0 <= offset => {}

@@ -216,7 +216,7 @@ impl Queue {
         }
     }
 
-    /// Sorts records by leader. Those without one get an error, and join `retries` if it may pass.
+    /// Groups records by leader. Those without a leader get an error, and are added to `retries` if it is transient.
     async fn route(
         &self,
         records: Vec<(usize, RecordToSettle)>,

@@ -13,7 +13,7 @@ pub(crate) struct Attempts<'a> {
     tried: Vec<Mechanism>,
     /// The mechanisms that the broker offers, once they are known.
     offered: Option<Vec<String>>,
-    /// What the broker said to a user and a password or a token.
+    /// The broker's error message, if it rejected the password or token.
     rejected: Option<String>,
 }
 

@@ -27,7 +27,8 @@ pub(crate) trait Exchange: Send {
 
 /// Why a login failed.
 pub(crate) enum Refusal {
-    /// The broker does not want this mechanism, or says this to the password or token. It offers these mechanisms.
+    /// The broker rejects this SASL mechanism, or the credentials. Has the mechanisms that it offers, and its error
+    /// message.
     Mechanism(Vec<String>, Option<String>),
     /// Another mechanism would not help.
     Final(Error),

@@ -25,16 +25,16 @@ use crate::property;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Mechanism {
-    /// A password that never leaves the client, and proves the broker as well.
+    /// SCRAM: the password never leaves the client, and the broker is authenticated too.
     Scram(ScramMechanism),
-    /// A password that the broker gets to read.
+    /// PLAIN: the password is sent to the broker as it is.
     Plain,
-    /// A token of an identity provider.
+    /// OAUTHBEARER: a token from an identity provider.
     OauthBearer,
 }
 
 impl Mechanism {
-    /// Returns the name that Kafka uses.
+    /// Returns the name that Kafka uses for this SASL mechanism.
     pub fn name(self) -> &'static str {
         match self {
             Self::Scram(scram) => scram.name(),
@@ -217,7 +217,7 @@ impl Sasl {
         properties
     }
 
-    /// Returns the user; an empty name where a token tells it.
+    /// Returns the user name, which is empty for a login with a token.
     pub(crate) fn user(&self) -> &str {
         &self.user
     }

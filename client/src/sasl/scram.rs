@@ -11,7 +11,7 @@ use ring::{digest, hmac, pbkdf2, rand};
 /// The fewest and the most rounds that are accepted from a broker. The first is RFC 7677's, the second librdkafka's.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=1_000_000;
 const NONCE_BYTES: usize = 24;
-/// Keys that are remembered. A client has one password, and a broker one salt for it, until either changes.
+/// Maximum number of cached SCRAM keys. A client has one password, and a broker one salt for it, until either changes.
 const MAX_KEYS: usize = 8;
 /// SCRAM's GS2 header for no channel binding and no authorization identity.
 const HEADER: &str = "n,,";
@@ -74,20 +74,21 @@ impl std::fmt::Display for ScramMechanism {
     }
 }
 
-/// What a broker asks a password to be mixed with.
+/// The salt and the iteration count that a broker sends for a SCRAM login.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Challenge {
     salt: Vec<u8>,
     iterations: NonZeroU32,
 }
 
-/// What proves that each side knows the password.
+/// The SCRAM keys with which client and broker prove that they know the password.
 struct Keys {
     client: hmac::Tag,
     server: hmac::Key,
 }
 
-/// Keys by what they were derived from. Deriving takes milliseconds, so it happens once and not for each connection.
+/// A cache of SCRAM keys, by what they were derived from. Deriving takes milliseconds, so it happens once and not for
+/// each connection.
 #[derive(Default)]
 pub(super) struct KeyCache(tokio::sync::Mutex<Vec<(KeySource, Arc<Keys>)>>);
 
@@ -126,7 +127,7 @@ impl Keys {
     }
 }
 
-/// One login, as far as the client's first message.
+/// A SCRAM login whose client-first message has been built.
 pub(super) struct ScramLogin {
     mechanism: ScramMechanism,
     nonce: String,

@@ -25,7 +25,8 @@ use crate::fetched::batch::ConsumerBatch;
 #[derive(Debug, Default)]
 pub(super) struct Acquired {
     pub(super) records: Vec<ShareRecord>,
-    /// The other locked offsets, with the acknowledgement that the consumer sends by itself.
+    /// The locked offsets that have no record to return, each with the acknowledgement that the consumer sends
+    /// automatically.
     pub(super) without_record: Vec<(RangeInclusive<i64>, AcknowledgeType)>,
     /// Why some of the batches cannot be read.
     pub(super) error: Option<Error>,

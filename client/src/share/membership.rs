@@ -30,7 +30,7 @@ const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// The assigned partitions, or why the group has rejected the member.
 type Assignment = Result<BTreeSet<PartitionId>>;
 
-/// The consumer's end of the task. Dropping it ends the heartbeats.
+/// The share consumer's handle of its heartbeat task. Dropping it ends the heartbeats.
 #[derive(Debug)]
 pub(super) struct ShareMembership {
     heartbeats: Arc<Heartbeats>,
@@ -49,7 +49,7 @@ struct Heartbeats {
     missing_topic: Stall,
 }
 
-/// The state of the task.
+/// The state of a share consumer's heartbeat task.
 struct ShareMember {
     heartbeats: Arc<Heartbeats>,
     topics: watch::Receiver<Vec<String>>,
@@ -115,7 +115,7 @@ impl ShareMembership {
         self.last_poll.send_replace(Instant::now());
     }
 
-    /// Returns the assigned partitions. They then no longer count as changed.
+    /// Returns the assigned partitions, and marks this assignment as seen.
     pub(super) fn assignment(&mut self) -> BTreeSet<PartitionId> {
         self.assignment.borrow_and_update().clone().unwrap_or_default()
     }

@@ -55,7 +55,7 @@ pub struct ShareRecord {
     pub record: ConsumerRecord,
     /// How often the group has got this record, this time included.
     pub delivery_count: u16,
-    /// The broker that has the lock.
+    /// The id of the broker that holds the record's lock.
     node: i32,
     partition: PartitionId,
     /// The locked offset. It is kept separately, because the application may change the one in `record`.
@@ -416,7 +416,7 @@ impl ShareConsumer {
         self.fetch_stall.note(&self.client, now, reason);
     }
 
-    /// Returns what keeps the consumer from some of its records.
+    /// Returns why the consumer cannot fetch from some of its partitions.
     fn obstacle(&self, now: Instant) -> Option<String> {
         if let Some((failed_at, error)) = &self.last_retry
             && now < *failed_at + RETRY_TIME
@@ -593,7 +593,7 @@ impl ShareConsumer {
         self.report(error);
     }
 
-    /// Lets the next poll fail, unless a retry may help.
+    /// Stores an error for the next poll to return, unless a retry may help.
     fn report(&mut self, error: Error) {
         if may_pass(&error) {
             tracing::debug!(%error, "retrying a share fetch after an error");

@@ -89,7 +89,7 @@ enum Body {
     Acknowledge(ShareAcknowledgeRequest),
 }
 
-/// A response. That to ShareAcknowledge has the form of a fetch without records.
+/// A ShareFetch or ShareAcknowledge response. The latter is represented as a fetch without records.
 #[derive(Debug)]
 pub(super) struct Answer {
     connection: Arc<Connection>,
@@ -315,7 +315,8 @@ impl ShareSession {
         results
     }
 
-    /// Forgets a lock that the broker may have ended. Its acknowledgement would spoil the others of the partition.
+    /// Forgets a record lock that the broker may have ended. Acknowledging it would make the partition's other
+    /// acknowledgements fail.
     fn forget_lock(&mut self, partition: PartitionId, offset: i64) {
         self.locks.remove(&(partition, offset));
         if let Some(unsent) = self.unsent.get_mut(&partition) {
@@ -439,7 +440,7 @@ fn by_topic<'a, T>(
     topics.into_iter()
 }
 
-/// Joins neighbours of the same type, and returns first offset, last offset and type of each range.
+/// Merges adjacent acknowledgement ranges of the same type. Returns the first offset, last offset and type of each.
 fn merged(acknowledgements: &Acknowledgements) -> Vec<(i64, i64, AcknowledgeType)> {
     let mut ranges: Vec<(i64, i64, AcknowledgeType)> = Vec::new();
     for (first, (last, kind)) in acknowledgements {

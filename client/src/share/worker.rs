@@ -25,7 +25,7 @@ const RENEWALS_PER_LOCK: u32 = 3;
 /// While calls are quicker than this, the worker fetches their next records ahead. Slow work is left to other workers.
 const QUICK_CALL: Duration = Duration::from_millis(100);
 
-/// How long a fetch waits while calls run, because their results have to wait for it.
+/// The fetch wait time while handler calls run. Their acknowledgements cannot be sent until the fetch ends.
 const BUSY_FETCH_WAIT: Duration = Duration::from_millis(100);
 const IDLE_FETCH_WAIT: Duration = Duration::from_millis(500);
 

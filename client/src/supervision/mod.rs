@@ -13,7 +13,7 @@ use crate::stall::Stall;
 
 /// How often a worker with a handle asks the cluster for its lag.
 pub(crate) const LAG_INTERVAL: Duration = Duration::from_secs(2);
-/// When a call without a time limit is overdue.
+/// Time after which a handler call without a time limit is reported as slow.
 const SLOW_CALL: Duration = Duration::from_secs(30);
 /// How long a worker may take beyond the limit of a stop, to store its results and leave.
 const CLOSING_TIME: Duration = Duration::from_secs(5);

@@ -59,7 +59,7 @@ pub struct Field {
     pub array: bool,
     /// The versions that have the field.
     pub versions: Versions,
-    /// The versions in which it may be null.
+    /// The versions in which the field may be null.
     pub nullable: Option<Versions>,
     /// The tag of a tagged field.
     pub tag: Option<u32>,

@@ -10,7 +10,7 @@ use tokio_rustls::TlsConnector;
 
 type Certificates = Result<Vec<CertificateDer<'static>>, String>;
 
-/// The CAs that count beside those of the system.
+/// The CA certificates that are trusted in addition to the system's.
 #[derive(Clone, Default)]
 pub struct Authorities(Option<Source>);
 

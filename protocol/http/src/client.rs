@@ -63,7 +63,7 @@ impl HttpClient {
         Self { connector: Some(Arc::clone(&connector)), ..Self::over(connector.into_dial()) }
     }
 
-    /// Returns a client whose caller opens the connections, with its own TLS and within its own time.
+    /// Returns an HTTP client that opens connections with the caller's function, which handles TLS and timeouts itself.
     pub fn over(dial: Dial) -> Self {
         let pool = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
@@ -163,7 +163,7 @@ fn cause<T: StdError + 'static>(error: &Error) -> Option<&T> {
     std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref())
 }
 
-/// Returns what is wrong with the answer, if one has come.
+/// Returns the error if a response arrived but could not be parsed.
 fn parse_error(error: &Error) -> Option<&hyper::Error> {
     cause::<hyper::Error>(error).filter(|error| error.is_parse())
 }

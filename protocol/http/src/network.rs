@@ -12,7 +12,7 @@ pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
-/// All that the client does outside the process.
+/// The HTTP client's access to DNS and sockets, which tests replace.
 pub trait Network: Send + Sync {
     /// Returns the addresses of a name.
     fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>>;

@@ -24,7 +24,7 @@ pub fn expiry(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
     Certificate::read(certificate).map(|certificate| certificate.validity().1)
 }
 
-/// Returns whom a certificate is for. Nothing else of it has to be readable.
+/// Returns the subject name of a certificate. The rest of the certificate need not be valid.
 pub fn owner(certificate: &CertificateDer<'_>) -> Option<Name> {
     let subject = webpki::anchor_from_trusted_cert(certificate).ok()?.subject;
     AnyRef::new(Tag::Sequence, &subject).ok()?.decode_as().ok()

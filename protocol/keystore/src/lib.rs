@@ -44,7 +44,7 @@ pub struct KeyStore(Vec<u8>);
 /// The passwords of a key store and of the keys in it.
 #[derive(Clone, Copy, Default)]
 pub struct Passwords<'a> {
-    /// `ssl.keystore.password` or `ssl.truststore.password`
+    /// The store's password (`ssl.keystore.password` or `ssl.truststore.password`).
     pub store: Option<&'a str>,
     /// `ssl.key.password`; keys in a key store have its password if there is none.
     pub key: Option<&'a str>,
@@ -192,7 +192,7 @@ fn encrypted_key(lines: &str) -> Result<Vec<u8>, DecryptError> {
     STANDARD.decode(key.split_whitespace().collect::<String>()).map_err(|_| DecryptError::Damaged)
 }
 
-/// Puts the markers of each section on lines of their own, and leaves out what is between sections.
+/// Normalizes PEM text: puts each section's markers on their own lines, and drops the text between sections.
 fn in_lines(text: &str) -> String {
     let text = text.replace("\\n", "\n");
     let mut lines = String::with_capacity(text.len());

@@ -17,11 +17,11 @@ use crate::version1::readable;
 pub struct ServerVerifier {
     /// Whose certificates are trusted.
     pub trust: Arc<Trust>,
-    /// What else the certificate needs.
+    /// The requirement for the name in the server's certificate.
     pub expected: Expected,
 }
 
-/// Whom a connection is meant to reach.
+/// Which server name a TLS connection expects in the certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Expected {
     /// A server whose certificate names the host.
@@ -33,7 +33,8 @@ pub enum Expected {
 }
 
 impl ServerVerifier {
-    /// A certificate without host names is for the host in its common name, as in Java and OpenSSL. Version 1 has no other place.
+    /// Checks that a certificate is valid for a host. One without host names is for the host in its common name, as in
+    /// Java and OpenSSL. Version 1 has no other field for that.
     fn verify_host(
         &self,
         certificate: &CertificateDer<'_>,

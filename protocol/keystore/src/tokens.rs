@@ -16,7 +16,7 @@ pub const KEY_SET_BYTES: usize = 1 << 20;
 /// Maximum number of keys in a JWKS document.
 pub const KEYS: usize = 100;
 const SHORTEST_RSA_BITS: usize = 2048;
-/// How much of a stranger's text an error repeats.
+/// How many characters of untrusted text an error message repeats.
 const SHOWN_LETTERS: usize = 100;
 
 /// URL-safe base64 with optional padding. Tokens should have none, but some providers write it.
@@ -87,7 +87,7 @@ struct Jwk {
 }
 
 impl<'a> SignedToken<'a> {
-    /// Splits a token, or returns why no key could make it good.
+    /// Splits a JSON Web Token into its parts, or returns why it is invalid whatever the key.
     pub fn parse(token: &'a str) -> Result<Self, String> {
         const MALFORMED: &str = "the token is not a signed JWT";
         if token.len() > TOKEN_BYTES {
@@ -256,7 +256,7 @@ fn decoded(field: &Option<String>) -> Option<Vec<u8>> {
     BASE64.decode(field.as_ref()?.trim_end_matches('=').replace('+', "-").replace('/', "_")).ok()
 }
 
-/// Returns a number without zeros in front, which Java's `BigInteger` adds.
+/// Returns a JSON Web Key's number without the leading zeros that Java's `BigInteger` adds.
 fn number(field: &Option<String>) -> Option<Vec<u8>> {
     Some(decoded(field)?.into_iter().skip_while(|byte| *byte == 0).collect())
 }
@@ -270,7 +270,7 @@ fn uncompressed_point(x: &Option<String>, y: &Option<String>, bytes: usize) -> O
     Some(point)
 }
 
-/// Returns a number with as many zeros in front as its curve needs.
+/// Returns an elliptic curve coordinate, padded with leading zeros to the curve's length.
 fn coordinate(field: &Option<String>, bytes: usize) -> Option<Vec<u8>> {
     let number = number(field)?;
     let zeros = bytes.checked_sub(number.len())?;

@@ -16,7 +16,7 @@ const VERSION_3: [u8; 5] = [0xa0, 3, 2, 1, 2];
 #[derive(Debug)]
 pub(crate) struct Upgraded {
     pub(crate) certificate: CertificateDer<'static>,
-    /// The signed part of the certificate with the added version field, as `webpki` sees it.
+    /// The signed part of a version 1 certificate with a version field added, which is what `webpki` is given.
     shown: Vec<u8>,
     signed: Vec<u8>,
 }
@@ -39,7 +39,8 @@ impl Upgraded {
         Some(Self { certificate, shown: shown.to_der().ok()?, signed: signed.to_der().ok()? })
     }
 
-    /// Returns an algorithm that verifies the signature of this certificate, and all others as before.
+    /// Wraps a signature algorithm so that it verifies this certificate against its original bytes, and others as
+    /// usual.
     pub(crate) fn adapt<'a>(&'a self, algorithm: &'a dyn SignatureVerificationAlgorithm) -> Adapted<'a> {
         Adapted { upgraded: self, algorithm }
     }

@@ -40,7 +40,7 @@ struct Sample {
 struct Tally {
     /// The line of the current case.
     line: usize,
-    /// How often each thing happened, and in which line first.
+    /// The count of each kind of outcome, and the input line in which it first occurred.
     counts: BTreeMap<String, (usize, usize)>,
     differences: usize,
 }

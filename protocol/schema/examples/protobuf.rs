@@ -12,7 +12,7 @@ struct Question {
     schema: String,
     /// The name and the text of each referenced schema.
     references: Vec<(String, String)>,
-    /// The name of the message, its payload in base64, and its JSON.
+    /// The test records: each one's message name, its payload in base64, and its JSON.
     records: Vec<(String, String, String)>,
 }
 

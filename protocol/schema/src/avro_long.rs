@@ -1,6 +1,6 @@
 //! Avro's `int` and `long`: a number in zigzag form, seven bits to a byte, the lowest first.
 
-/// Why bytes are no number.
+/// Why bytes are not a valid Avro `long`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LongError {
     /// The input ends before the number does.
@@ -9,13 +9,13 @@ pub enum LongError {
     TooLarge,
 }
 
-/// Appends a number.
+/// Appends a number as an Avro `long`, a zigzag varint.
 #[inline]
 pub fn put_long(number: i64, out: &mut Vec<u8>) {
     prost::encoding::encode_varint(((number << 1) ^ (number >> 63)) as u64, out);
 }
 
-/// Takes a number from the start of the input.
+/// Reads an Avro `long`, a zigzag varint, from the start of the input.
 #[inline]
 pub fn take_long(input: &mut &[u8]) -> Result<i64, LongError> {
     let mut zigzag = 0_u64;

@@ -17,7 +17,7 @@ impl Guid {
         self.0.update(version.to_be_bytes());
     }
 
-    /// Adds metadata or a rule set.
+    /// Adds a schema's metadata or rule set, as JSON, to the hash for its GUID.
     pub fn add_json(&mut self, json: &str) {
         self.0.update(json);
     }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use crate::{SchemaError, limits};
 
-/// The first keys of an object are compared one by one, which is quicker than hashing them.
+/// Up to this many keys of a JSON object are checked for duplicates by comparison, which is faster than hashing.
 const COMPARED_KEYS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq)]

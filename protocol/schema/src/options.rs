@@ -21,7 +21,7 @@ pub enum Form {
     /// The form that decides a schema's id and GUID. It is equal for schemas that differ only in spaces, comments and
     /// spelling.
     Stored,
-    /// Equal for schemas that differ only in spaces, comments, spelling, or an order that has no meaning.
+    /// A canonical form, equal for schemas that differ only in spaces, comments, spelling, or irrelevant order.
     Normalized,
     /// Protobuf: `Normalized`, and also equal wherever the entries of maps stand among nested messages, which clients change when
     /// they print a schema. It loses the positions of messages, so it is only compared, never stored. Others print `Normalized`.

@@ -25,13 +25,13 @@ pub enum Outline {
     Uuid,
     /// Bytes, in base64.
     Bytes,
-    /// A value whose type is open, contains itself, or lies too deep.
+    /// Arbitrary JSON: a value whose type is unconstrained, recursive, or nested too deeply.
     Json,
     List(Box<Outline>),
-    /// An object. Its keys are the first type, in quotes.
+    /// A map as a JSON object, with the types of its keys and values. Keys are written in quotes.
     Map(Box<Outline>, Box<Outline>),
     Struct(Vec<(String, Outline)>),
-    /// A value of this outline that stands for another type.
+    /// A value with a logical type, such as a date that is stored as a number.
     Annotated(Box<Outline>, Meaning),
 }
 
@@ -42,9 +42,9 @@ pub enum Meaning {
     Decimal { scale: Option<u32> },
     /// Days since 1970.
     Date,
-    /// Units since midnight, or text.
+    /// A time of day: a count of units since midnight, or text.
     Time { digits: u32 },
-    /// Units since 1970, without a time zone.
+    /// A timestamp without a time zone, as a count of units since 1970.
     LocalTimestamp { digits: u32 },
     /// A timestamp as text, with a UTC offset.
     Timestamp,
@@ -79,7 +79,7 @@ impl Outline {
     }
 }
 
-/// Where the walk through a schema is, and what it may still spend.
+/// The state of a traversal of a schema: its current position and its remaining budget.
 pub(crate) struct Walk {
     /// The ids of the types that enclose the current one, to detect recursion.
     path: Vec<usize>,

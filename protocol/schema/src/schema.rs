@@ -248,7 +248,7 @@ impl Schema {
         })
     }
 
-    /// Appends the position of a message in its Protobuf file, with which a payload begins.
+    /// Appends the message indexes that begin a Protobuf payload, and identify its message type within the schema.
     pub fn write_position(&self, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
         match &self.0 {
             Parsed::Protobuf(schema) => schema.write_position(message, payload),

@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 /// How many different types with the same key are remembered, such as those of several versions of a file.
 const VARIANTS: usize = 8;
 
-/// The types of one kind that schemas use. It keeps none of them alive.
+/// Interns equal types across schemas to save memory. It holds only weak references.
 pub(crate) struct SharedTypes<T>(Mutex<Table<T>>);
 
 struct Table<T> {
     by_key: BTreeMap<u64, Vec<Weak<T>>>,
-    /// The number of keys at which those of dropped types are removed.
+    /// The table size at which the keys of dropped types are next removed.
     swept_at: usize,
 }
 
@@ -23,7 +23,7 @@ impl<T: PartialEq> SharedTypes<T> {
         Self(Mutex::new(Table { by_key: BTreeMap::new(), swept_at: 0 }))
     }
 
-    /// Replaces a type by an equal one with the same key, or else offers it to later schemas.
+    /// Replaces a type by an equal interned one with the same key, or else interns it for later schemas.
     pub(crate) fn share(&self, key: impl Hash, own: &mut Arc<T>) {
         let mut hasher = DefaultHasher::new();
         key.hash(&mut hasher);
@@ -44,7 +44,7 @@ impl<T: PartialEq> SharedTypes<T> {
     }
 }
 
-/// Returns one user's part of the memory of a type that has this many bytes on the heap.
+/// Returns one owner's share of the heap memory of a type that several schemas use.
 pub(crate) fn part_of<T>(shared: &Arc<T>, heap_bytes: usize) -> usize {
     size_of::<Arc<T>>() + (size_of::<T>() + heap_bytes) / Arc::strong_count(shared)
 }

@@ -5,13 +5,13 @@ use bytes::{Buf, BufMut, Bytes};
 use super::compression::Compression;
 use crate::ids::{LeaderEpoch, Offset, Timestamp};
 
-/// Size of the header.
+/// Size of a record batch's header.
 pub const HEADER_BYTES: usize = 61;
 /// Size of base offset and length, which the length field does not count.
 pub const PREFIX_BYTES: usize = 12;
 /// Size of the first fields, which the CRC does not cover.
 pub const OUTSIDE_CRC: usize = 17;
-/// The only supported format.
+/// The magic byte of the only supported record batch format.
 pub const MAGIC: i8 = 2;
 
 /// Size of a record without key, value and headers.
@@ -31,9 +31,9 @@ pub enum RecordsError {
     /// The bytes end before the batch does.
     #[error("a record batch of {wanted} bytes ends after {left}")]
     Truncated {
-        /// The size of the batch.
+        /// The size that the batch claims to have.
         wanted: usize,
-        /// The bytes that are left.
+        /// The number of bytes that are available.
         left: usize,
     },
     /// An unknown format.
@@ -94,7 +94,7 @@ pub enum RecordsError {
     BadRecord {
         /// The position of the record in the batch.
         index: i32,
-        /// The reason.
+        /// Why the record cannot be decoded.
         reason: &'static str,
     },
 }
@@ -259,7 +259,8 @@ impl BatchHeader {
         self.attributes & CONTROL != 0
     }
 
-    /// Returns whether the batch only takes offsets in a log, and is never sent to a client.
+    /// Returns whether this is a filler: an empty batch that only occupies offsets in a log, and is never sent to a
+    /// client.
     pub fn is_filler(&self) -> bool {
         self.count == 0 && self.base_sequence == Self::FILLER_SEQUENCE
     }

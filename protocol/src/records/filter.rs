@@ -177,10 +177,10 @@ impl RecordStart {
     }
 }
 
-/// The records that stay, and the header of a batch with only them.
+/// The records of a batch that survive filtering, and the header of a new batch with only them.
 struct Selection {
     header: BatchHeader,
-    /// One bit for each record of the old batch.
+    /// One bit for each record of the old batch, set if the record is kept.
     bits: Vec<u64>,
     old_count: usize,
     /// The size of the records that stay, before compression.
@@ -211,7 +211,7 @@ impl Selection {
         self.header.count += 1;
     }
 
-    /// Returns the start that the record at a position of the old batch gets.
+    /// Returns the re-encoded leading fields of the record at a position of the old batch.
     fn new_start(&self, mut start: RecordStart, position: usize) -> RecordStart {
         if self.renumbers {
             start.outline.offset = self.header.base_offset.saturating_add(position as i64);
@@ -248,7 +248,7 @@ struct SelectedRecords<'a> {
     selection: &'a Selection,
     /// The position of the next record in the old batch.
     position: usize,
-    /// What is unread of the current record's start.
+    /// The unread bytes of the current record's re-encoded leading fields.
     start: BytesMut,
 }
 

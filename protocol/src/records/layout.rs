@@ -42,7 +42,7 @@ pub(super) trait RecordInput {
     /// Reads one byte.
     fn byte(&mut self) -> Result<u8, Self::Error>;
 
-    /// Reads a number whose encoding has at most `max_bytes`.
+    /// Reads a varint of at most `max_bytes` bytes.
     fn number(&mut self, max_bytes: u32) -> Result<i64, Self::Error>;
 
     /// Reads the next `length` bytes.

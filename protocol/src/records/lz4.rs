@@ -127,7 +127,7 @@ struct Block<'a> {
 
 /// Decompresses a frame while it is read, and holds one block at a time.
 pub(super) struct Lz4Reader<'a> {
-    /// The blocks that are still compressed, and what follows them.
+    /// The rest of the LZ4 frame: the blocks that are still compressed, and what follows them.
     left: &'a [u8],
     is_finished: bool,
     max_block_bytes: usize,
@@ -135,7 +135,7 @@ pub(super) struct Lz4Reader<'a> {
     announced_bytes: Option<u64>,
     content_bytes: u64,
     content_hash: Option<XxHash32>,
-    /// The current block. Its bytes from `given` to `end` are unread.
+    /// The current decompressed block. Its bytes from `given` to `end` are unread.
     block: Vec<u8>,
     given: usize,
     end: usize,
@@ -232,7 +232,7 @@ impl<'a> Lz4Reader<'a> {
         &mut self.block[..bytes]
     }
 
-    /// Checks the content against what the frame says about it.
+    /// Checks the decompressed content against the size and checksum that the LZ4 frame declares.
     fn finish(&mut self) -> Result<(), RecordsError> {
         if self.announced_bytes.is_some_and(|bytes| bytes != self.content_bytes) {
             return Err(invalid("announces a wrong content size"));

@@ -35,7 +35,7 @@ pub enum Marker {
 /// The part of a transaction that a marker ends in its log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EndedTransaction {
-    /// The coordinator's decision.
+    /// The number of the coordinator's decision to commit or abort this transaction.
     pub decision: DecisionNumber,
     /// The first offset of the transaction in this log. `None` if it wrote nothing here.
     pub first_offset: Option<Offset>,
@@ -50,7 +50,7 @@ pub struct TransactionMarker {
     pub producer_id: i64,
     /// The producer's epoch from now on.
     pub producer_epoch: i16,
-    /// The result.
+    /// Whether the transaction was committed or aborted.
     pub result: Marker,
     /// The term of the coordinator, as consumers expect it.
     pub coordinator_epoch: i32,

@@ -11,17 +11,17 @@ use super::memory::{ReservedMemory, reserve};
 
 /// The least output that is decompressed at a time.
 const PIECE_BYTES: usize = 64 * 1024;
-/// The longest copy.
+/// Maximum length of a copy element in Snappy.
 const COPY_BYTES: usize = 64;
 
 pub(super) struct LongBlock<'a> {
     elements: &'a [u8],
-    /// What is left of the current literal.
+    /// The unread bytes of the current Snappy literal.
     literal: &'a [u8],
-    /// The newest output. The reader has got the first `given` bytes.
+    /// The most recently decompressed bytes, of which the first `given` have been read.
     output: Vec<u8>,
     given: usize,
-    /// The longest distance of a copy.
+    /// The longest backward distance of any copy element in the Snappy block.
     window_bytes: usize,
     piece_bytes: usize,
     _memory: ReservedMemory,

@@ -142,7 +142,7 @@ mod tests {
         }
     }
 
-    /// Without a region, the detector takes these for Big5, Polish and Latvian.
+    /// Without a region, the detector takes these Latin-1 values for Big5, Polish and Latvian.
     #[test]
     fn short_values_in_latin_1_keep_their_letters() {
         for value in ["s3cr£t", "£5", "naïve", "µg"] {

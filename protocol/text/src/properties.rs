@@ -2,7 +2,7 @@
 
 use std::str::Chars;
 
-/// Properties that only librdkafka has. In its files, a backslash is a character like others.
+/// Properties that only librdkafka has. They identify its config files, in which a backslash is not an escape.
 const OF_LIBRDKAFKA: [&str; 2] = ["sasl.username", "sasl.password"];
 
 /// One entry of a file. It has no `Debug`, because the value may be a secret.
@@ -80,7 +80,7 @@ pub fn split_argument(text: &str) -> Result<(&str, &str), String> {
     Err(format!("{start}{rest} is not KEY=VALUE"))
 }
 
-/// Whether the last character is a backslash that no other protects.
+/// Whether a line ends in a backslash that is not itself escaped.
 fn ends_in_backslash(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }

@@ -14,7 +14,7 @@ const QUOTED_CHARS: usize = 300;
 #[error("{text}")]
 pub struct Failure {
     pub kind: FailureKind,
-    /// Only the cause. The caller adds what it was doing.
+    /// The cause of the failure. The caller adds what it was doing.
     pub text: String,
     /// The server's error code, or empty.
     pub code: String,

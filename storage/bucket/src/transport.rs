@@ -25,7 +25,7 @@ use crate::limits::{
     BUCKET_TIME_PER_MIB,
 };
 
-/// What differs between the services.
+/// What differs between object storage services such as S3 and Azure.
 pub(crate) trait Dialect: Send + Sync {
     /// Whether a request goes to the bucket. Any other request asks for credentials.
     fn is_for_bucket(&self, request: &Request<Bytes>) -> bool;

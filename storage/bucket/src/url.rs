@@ -16,14 +16,14 @@ pub enum BucketUrl {
     S3 {
         /// The bucket's name.
         name: String,
-        /// Empty, or ends with `/`.
+        /// The key prefix within the bucket. Empty, or ends with `/`.
         prefix: String,
     },
     /// A container of Azure Blob Storage.
     Azure {
         /// The container's name.
         container: String,
-        /// Empty, or ends with `/`.
+        /// The key prefix within the container. Empty, or ends with `/`.
         prefix: String,
     },
     /// A folder, by its absolute path.

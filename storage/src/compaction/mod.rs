@@ -48,13 +48,13 @@ use crate::segment_list::ListedSegment;
 pub use crate::shared_log::UnreadBatch;
 use crate::shared_log::{LastPass, Progress, SharedLog};
 
-/// The file that a pass writes before renaming it to a segment.
+/// The file that a compaction pass writes before renaming it to a segment.
 pub(crate) const TEMPORARY_SEGMENT: &str = "segment.clean";
 
 /// Called with the number of bytes read or written. May wait to limit the rate, or return an error to stop the pass.
 pub type Throttle<'a> = &'a mut dyn FnMut(u64) -> Result<(), StorageError>;
 
-/// Limits and settings of a pass.
+/// Limits and settings of a compaction pass.
 #[derive(Clone, Copy, Debug)]
 pub struct CompactionOptions {
     /// Raft's first index: entries below it are never requested.
@@ -96,11 +96,11 @@ pub struct Dirtiness {
     /// Whether an earlier pass has rewritten segments beyond the clean offset, because it was interrupted or could not
     /// read a batch.
     pub is_unfinished: bool,
-    /// Whether the last pass failed or made no progress.
+    /// Whether the last compaction pass failed or made no progress.
     pub has_failed: bool,
 }
 
-/// The result of a pass.
+/// The result of a compaction pass.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CompactionResult {
     /// How many segments were rewritten.
@@ -109,14 +109,14 @@ pub struct CompactionResult {
     pub bytes_before: u64,
     /// The size of the rewritten segments after the pass.
     pub bytes_after: u64,
-    /// Whether no progress is possible, because more keys than fit into the map claim the same offset.
+    /// Whether compaction cannot progress, because more keys than fit into the key map claim the same offset.
     pub is_stuck: bool,
     /// The smallest free disk space with which one of the skipped segments could be rewritten.
     pub needed_bytes: Option<u64>,
 }
 
 impl Dirtiness {
-    /// The share of bytes that were written since the last pass.
+    /// Returns the dirty ratio: the share of bytes that were written since the last compaction.
     pub fn ratio(&self) -> f64 {
         let all = self.clean_bytes + self.dirty_bytes;
         if all == 0 { 0.0 } else { self.dirty_bytes as f64 / all as f64 }
@@ -124,7 +124,7 @@ impl Dirtiness {
 }
 
 impl LogHandle {
-    /// Measures how much a pass would have to do.
+    /// Measures how much of the log needs compaction.
     pub fn dirtiness(&self, options: &CompactionOptions) -> Dirtiness {
         let Progress { clean: compacted_up_to, rewritten } = self.0.compaction_progress();
         let mut dirtiness = Dirtiness {
@@ -332,7 +332,7 @@ fn read_expired_tombstones(
     })
 }
 
-/// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map, which
+/// Reads the keys of new records until the map is full. Returns the offset up to which all keys are in the map, which
 /// may be inside a batch.
 fn read_keys(
     shared: &SharedLog,

@@ -36,10 +36,10 @@ const WRITE_BYTES: usize = 1 << 20;
 /// How many segments to merge at most. Each stays open until its readers are done.
 const MAX_MERGED: usize = 64;
 
-/// Decides which records stay.
+/// Decides which records compaction keeps.
 pub(super) struct Rules<'a> {
     pub(super) shared: &'a SharedLog,
-    /// The newest offset of each key below `until`.
+    /// The newest offset of each key, for the records below the offset `until`.
     pub(super) newest: &'a KeyMap,
     /// The offset up to which keys were read. All later records stay.
     pub(super) until: Offset,
@@ -48,7 +48,7 @@ pub(super) struct Rules<'a> {
     pub(super) first_skipped: Option<Offset>,
     /// When the first of the tombstones that were kept so far may be removed.
     pub(super) next_horizon: Cell<i64>,
-    /// Whether `until` is the log start, so that no record below it stays.
+    /// Whether this pass only trims the log: `until` is the log start, and no record below it is kept.
     pub(super) is_trim: bool,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct SegmentRewrite {
     segment: Segment,
     file: Arc<dyn DiskFile>,
     temporary: PathBuf,
-    /// Frames that are in `segment` but not written yet.
+    /// Frames that belong to the new segment, but are not written to its file yet.
     frames: Vec<Bytes>,
     bytes: usize,
     /// The last removed entry, and the offset after it.

@@ -58,7 +58,7 @@ pub(super) fn note(shared: &SharedLog, header: &BatchHeader, error: RecordsError
     }
 }
 
-/// Whether this batch or an earlier one could not be read.
+/// Whether compaction could not read this batch or an earlier one.
 pub(super) fn is_behind_unread(shared: &SharedLog, header: &BatchHeader) -> bool {
     shared.unread_batch.lock().as_ref().is_some_and(|unread| unread.base_offset.0 <= header.base_offset)
 }

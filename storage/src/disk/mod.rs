@@ -99,9 +99,9 @@ pub const WHOLE_FILE: Range<u64> = 0..u64::MAX;
 /// A step of [`DiskFile::write_back`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WriteBack {
-    /// Hands the changed pages to the device.
+    /// Starts writing the dirty pages to the device.
     Start,
-    /// Waits until the device has taken the changed pages.
+    /// Waits until the dirty pages have been written to the device.
     Wait,
 }
 
@@ -115,7 +115,7 @@ pub trait DiskFile: Send + Sync {
     }
     /// Reads up to `buffer.len()` bytes; fewer only at the end of the file.
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
-    /// Has the device read a range into the page cache, without waiting. Errors are left to the read that follows.
+    /// Starts reading a range into the page cache, without waiting. Errors are left to the read that follows.
     fn prefetch(&self, _range: Range<u64>) {}
     /// Fills the buffer if all bytes are in memory. Returns `false` if it would have to wait for the device, or if the
     /// file is too short.

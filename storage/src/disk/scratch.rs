@@ -35,7 +35,7 @@ struct ScratchFile {
 /// The changes to the original file.
 struct Changed {
     length: u64,
-    /// How many bytes of the original file are still used.
+    /// How many leading bytes of the original file are still visible after truncations.
     kept: u64,
     pieces: BTreeMap<u64, Vec<u8>>,
 }

@@ -70,7 +70,7 @@ impl DiskQueue {
         Self { scheduler, state: Mutex::new(state), added_bytes: AtomicU64::new(0) }
     }
 
-    /// Returns this queue with a fixed write path.
+    /// Returns this queue with the write path fixed, instead of chosen by measurements.
     pub(crate) fn forcing(mut self, path: WritePath) -> Self {
         self.state.get_mut().policy.force(path);
         self

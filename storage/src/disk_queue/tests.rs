@@ -57,7 +57,7 @@ impl TimedDisk {
     }
 }
 
-/// Each piece took longer than 10 ms however small it was, so a consumer got 8 of 166 MB/s.
+/// Each background read took longer than 10 ms however small it was, so a consumer got 8 of the disk's 166 MB/s.
 #[test]
 fn a_lone_reader_gets_most_of_any_disk() {
     for delay_us in [100, 1000, 12_000, 50_000] {
@@ -163,7 +163,8 @@ fn no_write_of_a_new_file_is_larger_than_the_least_piece() {
     }
 }
 
-/// Reads made a flush slow, the next one large, and so the window wider, until a reader had most of the disk.
+/// Background reads made a flush slow and so the next one large. That raised the limit for background I/O in flight,
+/// until a reader had most of the disk.
 #[test]
 fn one_window_begins_during_a_flush_unless_that_hangs() {
     let queue = DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());

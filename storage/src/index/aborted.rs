@@ -10,7 +10,7 @@ use crate::entry::Frame;
 /// An aborted transaction, by its marker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AbortedTransaction {
-    /// The producer.
+    /// The id of the producer whose transaction was aborted.
     pub producer_id: i64,
     /// The first offset of the transaction in this log.
     pub first_offset: Offset,

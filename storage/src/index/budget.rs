@@ -38,7 +38,7 @@ impl RowBudget {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// The number of segments that have an account.
+    /// Returns the number of segments whose index memory is counted in this budget.
     pub(crate) fn accounts(&self) -> usize {
         self.accounts.load(Ordering::Relaxed)
     }

@@ -41,7 +41,7 @@ const MAGIC: &[u8; 4] = b"HWIX";
 const VERSION: u8 = 3;
 /// The version without aborted transactions.
 const VERSION_WITHOUT_ABORTED: u8 = 2;
-/// The version whose timestamps are only claimed by batch headers.
+/// The index file version whose timestamps are taken from batch headers, without checking the records.
 const VERSION_WITH_CLAIMS: u8 = 1;
 /// How many pages next to the last result a search tries before it falls back to binary search. Consumers move by about
 /// two pages with each fetch.
@@ -71,7 +71,7 @@ pub(crate) struct Summary {
 /// Known timestamps of a segment. `i64::MIN` stands for none.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct IndexTimestamps {
-    /// The number of bytes whose records were read.
+    /// The number of segment bytes whose records were read to find their timestamps.
     pub(crate) read_to: u64,
     /// The highest timestamp among the records that were read.
     pub(crate) max: i64,
@@ -100,7 +100,7 @@ pub(crate) struct IndexFile {
     aborted: Section<AbortedTransaction>,
 }
 
-/// The pages with one kind of items.
+/// The range of pages in an index file that holds one kind of item, such as rows or aborted transactions.
 struct Section<T> {
     first_page: usize,
     count: usize,
@@ -434,7 +434,7 @@ fn put_section<T: Item>(pages: &mut BytesMut, items: &[T]) {
     }
 }
 
-/// Returns how many of the first items fulfil a condition that none of the others does.
+/// Returns how many leading items satisfy a predicate, by binary search. None of the later items may satisfy it.
 fn partition_point(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
     let mut low = 0;
     let mut high = count;

@@ -137,7 +137,8 @@ fn encode_header(header: Header, length: usize, body_crc: &Hasher) -> Bytes {
     out.freeze()
 }
 
-/// Decodes the record at the start of `bytes`. `None` if there is none, its CRC does not match, or it has another lap.
+/// Decodes the journal record at the start of `bytes`. `None` if there is none, its CRC does not match, or it is from
+/// another use of the file (lap).
 pub(super) fn decode(bytes: &Bytes, lap: Option<u64>) -> Option<DecodedRecord> {
     let mut head = bytes.get(..HEADER)?;
     if !head.starts_with(MAGIC) {
@@ -197,7 +198,7 @@ pub(super) fn length_of(block: &[u8], lap: Option<u64>) -> Option<usize> {
     HEADER.checked_add(usize::try_from(block.get(48..52)?.get_u32()).ok()?)
 }
 
-/// Whether a record is left over from another use of its file, if the lap of this use is known.
+/// Whether a journal record is left over from an earlier use of its file, given the current use's id (lap), if known.
 fn is_other_lap(found: u64, expected: Option<u64>) -> bool {
     if planted!(OldLapBelieved) {
         return false;

@@ -24,13 +24,14 @@ use crate::limits::ERASED_PIECE_BYTES;
 pub(super) struct EntryBytes {
     /// The position before which the file holds no entries.
     start: u64,
-    /// The end of the entries that no erasure has marked yet; 0 if there are none.
+    /// The end position of the log entries in this journal file that are not marked for erasure yet; 0 if there are
+    /// none.
     unmarked_end: u64,
-    /// What is still to be overwritten.
+    /// The byte range of the journal file that an erasure still has to overwrite with zeros.
     marked: Range<u64>,
 }
 
-/// What an erasure does next.
+/// The next step in erasing log entries from the journal files.
 pub(crate) enum ErasureStep {
     /// Write an empty record.
     WriteRecord,
@@ -39,7 +40,8 @@ pub(crate) enum ErasureStep {
 }
 
 impl EntryBytes {
-    /// Assumes entries anywhere in the first `length` bytes, as in a file that an earlier process wrote.
+    /// Assumes that log entries may be anywhere in the first `length` bytes, as in a journal file from an earlier
+    /// process.
     pub(super) fn anywhere(length: u64) -> Self {
         Self { unmarked_end: length, ..Self::default() }
     }
@@ -73,7 +75,7 @@ impl EntryBytes {
 }
 
 impl Journal {
-    /// Asks for an erasure, if there are entries since the last one.
+    /// Requests that log entries be erased from the journal files, if any were written since the last erasure.
     pub(crate) fn request_erasure(&mut self) {
         let mut files = self.free.iter().chain(&self.full).chain([&self.current]);
         self.wants_erasure = files.any(|file| file.entry_bytes.unmarked_end > 0);

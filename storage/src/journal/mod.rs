@@ -45,7 +45,7 @@ use crate::disk_queue::{DiskQueue, DiskWork};
 use crate::error::{Context, StorageError};
 use crate::limits::{FIRST_JOURNAL_BYTES, FREE_JOURNAL_FILES, FULL_JOURNAL_FILES};
 
-/// A free file is not reused if it is this many times as long as a new one.
+/// A free journal file is not reused if it is this many times as long as a new one.
 const MAX_LENGTH_FACTOR: u64 = 4;
 /// Zeros are written in pieces of this size.
 const ZERO_CHUNK: usize = 1 << 20;
@@ -102,7 +102,7 @@ pub struct Journal {
     durable: u64,
     newest_log: u64,
     states: BTreeMap<LogId, LogState>,
-    /// The entries in the newest record, for the next one to list.
+    /// The last entry of each log in the newest journal record, which the next record lists as durable.
     newest: Vec<(LogId, EntryId)>,
     file_bytes: u64,
     random: Box<dyn FnMut() -> u64 + Send>,
@@ -167,7 +167,7 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Deletes free files from a time when journal files were much longer.
+    /// Deletes free journal files that are much longer than the current setting.
     fn remove_oversized(&mut self) -> Result<(), StorageError> {
         let most = self.file_bytes.saturating_mul(MAX_LENGTH_FACTOR);
         let longer: Vec<JournalFile> = self.free.extract_if(.., |file| file.length > most).collect();
@@ -229,7 +229,7 @@ impl Journal {
         &self.current.path
     }
 
-    /// Returns what is known of a log.
+    /// Returns the journal's state for a log.
     pub fn state(&self, log: LogId) -> Option<LogState> {
         self.states.get(&log).copied()
     }
@@ -254,7 +254,7 @@ impl Journal {
         self.full.len()
     }
 
-    /// Returns a log's changes that no checkpoint covers, to repeat them in one record.
+    /// Returns a log's changes that no checkpoint covers, so that they can be rewritten in one new journal record.
     pub fn changes_to_repeat(&self, log: LogId) -> Result<LogChanges, StorageError> {
         let files = self.full.iter().chain([&self.current]).map(|file| file.path.as_path());
         let mut changes = replay::changes_of(&self.disk, files, log)?.to_repeat()?;
@@ -264,7 +264,7 @@ impl Journal {
         Ok(LogChanges { log, changes })
     }
 
-    /// Notes that a log's changes were repeated, so that it needs no full file any more.
+    /// Notes that a log's changes were rewritten to the current journal file, so that it needs no older file any more.
     pub fn release(&mut self, log: LogId) {
         for file in &mut self.full {
             file.entries.remove(&log);
@@ -484,7 +484,7 @@ fn holds_entries(logs: &[LogChanges]) -> bool {
 
 /// Creates a file of zeros, durable on return. This is slow, so call it from a background thread. It syncs piece by
 /// piece, so that a flush of the journal never waits for the whole file. Returns `None` and leaves nothing behind if
-/// the file is no longer wanted or there is no room.
+/// the file is no longer wanted or the disk is full.
 pub fn create_zeroed(
     disk: &dyn Disk,
     queue: &DiskQueue,

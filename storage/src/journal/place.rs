@@ -45,7 +45,7 @@ pub struct Place {
     has_other_owner: bool,
 }
 
-/// The content of `link` or `owner`.
+/// The content of the `link` or `owner` file, which tie a data directory to its journal on another disk.
 struct Note {
     sequence: u64,
     path: PathBuf,
@@ -226,7 +226,8 @@ impl Place {
         if has_guard { remove_if_there(disk, &home.join(GUARD)) } else { Ok(()) }
     }
 
-    /// Notes on both disks that a record is durable. The link comes first, so that it is never behind the owner.
+    /// Records on both disks that a journal record is durable. The `link` file comes first, so it is never behind
+    /// `owner`.
     pub(crate) fn note_reached(&mut self, disk: &dyn Disk, sequence: u64) -> Result<(), StorageError> {
         let Some(folder) = &self.folder else { return Ok(()) };
         if sequence <= self.reached {

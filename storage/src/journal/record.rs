@@ -95,7 +95,7 @@ impl Run {
 pub enum Change {
     /// Frames were appended.
     Append(Run),
-    /// All entries after this end were removed. `truncations` includes this one.
+    /// All entries after this checkpoint were removed. Its `truncations` count includes this truncation.
     Truncate(Checkpoint),
     /// Segment files were synced up to here.
     Checkpoint(Checkpoint),
@@ -119,7 +119,7 @@ pub enum Change {
 /// The changes of one log in one record.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LogChanges {
-    /// Which log.
+    /// The log that these changes belong to.
     pub log: LogId,
     /// The log's changes, in the order in which they were made.
     pub changes: Vec<Change>,

@@ -62,11 +62,11 @@ pub struct Replay {
 /// Missing or damaged records before a valid one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MissingRecords {
-    /// The file.
+    /// The journal file in which records are missing.
     pub path: PathBuf,
-    /// The position after the last valid record before them.
+    /// The position after the last valid journal record before the gap.
     pub position: u64,
-    /// How many are missing; `None` if the first record of a file is bad.
+    /// The number of missing journal records; `None` if the first record of a file is bad.
     pub count: Option<u64>,
 }
 
@@ -89,7 +89,7 @@ pub fn replay(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Replay, StorageError> 
     combine(&files)
 }
 
-/// Combines the records of all files.
+/// Merges the records of all scanned journal files into the state to replay.
 pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     let Some(newest) = files.iter().filter_map(|file| file.newest).max_by_key(|header| header.sequence) else {
         return Ok(Replay::default());

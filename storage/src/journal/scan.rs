@@ -38,9 +38,10 @@ pub(crate) struct ScannedFile {
     pub(super) records: Vec<RecordLocation>,
     /// The header of the file's last valid record.
     pub(super) newest: Option<Header>,
-    /// Where the last valid record is followed by an invalid one of the same lap.
+    /// The position of a torn write: where the last valid record is followed by an invalid one from the same use of the
+    /// file.
     pub(crate) torn: Option<u64>,
-    /// The positions of other blocks that may begin a record, by lap.
+    /// The positions of other blocks that may begin a journal record, by the id of the file's use (lap).
     pub(super) laps: BTreeMap<u64, Vec<u64>>,
 }
 
@@ -60,8 +61,8 @@ pub(super) struct Window<'a> {
     bytes: Bytes,
 }
 
-/// Visits the valid records of a file's newest lap, with their positions. After a bad record, searches for later ones of
-/// the same lap.
+/// Visits the valid records from a journal file's newest use (lap), with their positions. After a bad record, searches
+/// for later ones from the same use.
 pub(crate) fn scan(
     disk: &dyn Disk,
     path: &Path,
@@ -159,7 +160,7 @@ impl OpenFile {
         Ok(Bytes::from(bytes))
     }
 
-    /// The error for bytes that were valid when they were read first.
+    /// Returns the error for journal bytes that were valid when first read, and have changed since.
     pub(super) fn changed(&self, position: u64) -> StorageError {
         StorageError::corrupt(&self.path, position, "a record changed while the journal was being read")
     }
@@ -176,7 +177,8 @@ impl<'a> Window<'a> {
         Self { file, position: 0, bytes: Bytes::new() }
     }
 
-    /// Returns the record at a position with its bytes, if it is valid and has that lap.
+    /// Returns the journal record at a position with its bytes, if it is valid and from the given use of the file
+    /// (`lap`).
     pub(super) fn record(
         &mut self,
         position: u64,

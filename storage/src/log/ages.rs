@@ -45,7 +45,7 @@ impl LogHandle {
         Ok(infos)
     }
 
-    /// Reads timestamps of recent records that the append left out, up to about `left` bytes.
+    /// Reads the timestamps of recent records that were skipped on append, for up to about `left` bytes.
     pub(crate) fn compute_recent_timestamps(&self, left: &mut u64) -> Result<(), StorageError> {
         for segment in self.segments_lacking_timestamps() {
             if *left == 0 {

@@ -23,12 +23,12 @@ use crate::error::StorageError;
 
 const FILE_NAME: &str = "start-point";
 
-/// The state of a machine as of an entry, which may not be committed or durable.
+/// The state of a log's state machine as of an entry, which need not be committed or durable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StartPoint {
     /// The last entry included.
     pub id: EntryId,
-    /// The machine's own bytes.
+    /// The serialized state of the state machine.
     pub machine: Bytes,
 }
 

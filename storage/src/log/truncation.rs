@@ -152,7 +152,7 @@ impl State {
     }
 }
 
-/// Whether a segment has no bytes before a position of its log.
+/// Whether a segment lies entirely at or after a position of its log.
 fn lies_behind(segment: &Segment, end: &SegmentPosition) -> bool {
     segment.first_index > end.segment || (segment.first_index == end.segment && end.position.0 == 0)
 }

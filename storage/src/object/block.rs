@@ -11,7 +11,7 @@ use crate::error::StorageError;
 use crate::index::aborted::{ABORTED_BYTES, AbortedTransaction};
 use crate::reader::{Isolation, TimedRecord, first_record_in, max_timestamp_among};
 
-/// A block whose CRC is correct.
+/// A block of batches from an object in tiered storage, with its CRC verified.
 pub struct Block {
     batches: Bytes,
     bounds: Vec<BatchBounds>,

@@ -11,7 +11,7 @@ use crate::index::aborted::ABORTED_BYTES;
 const VERSION: u8 = 1;
 const BLOCK_INFO_BYTES: usize = 28;
 
-/// The blocks of an object, in order.
+/// The index at the end of an object in tiered storage, which lists its blocks in order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Trailer {
     blocks: Vec<BlockInfo>,

@@ -15,18 +15,18 @@ use crate::limits::{BLOCK_BYTES, INFLATED_BYTES};
 use crate::reader::{Isolation, LogReader, Slice};
 use crate::segment::max_timestamp_of;
 
-/// Reads a range of a log below its last stable offset.
+/// Builds an object for tiered storage from a range of a log below its last stable offset.
 pub struct ObjectWriter {
     reader: LogReader,
-    /// What is left to read.
+    /// The offsets of the log that have not been read into the object yet.
     offsets: Range<Offset>,
     log_start: Offset,
     trailer: Trailer,
-    /// The first batch, with its highest timestamp.
+    /// The offset and the highest timestamp of the object's first batch.
     first: Option<(Offset, Timestamp)>,
 }
 
-/// A finished object.
+/// The description of a finished object for tiered storage.
 pub struct ObjectSummary {
     /// The offsets from the object's first batch to the end of its last one.
     pub offsets: Range<Offset>,

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::{DiskPolicy, Share};
 use crate::limits::RESERVE_ROUND_BYTES;
 
-/// What producers may append until the next flush begins.
+/// The bytes that producers may append until the next flush begins.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
     /// Any request is admitted until this many bytes were appended since the last flush.
@@ -88,7 +88,8 @@ mod tests {
         assert_eq!([10, 50, 51].map(admitted), [[true; 3], [true, true, false], [true, false, false]]);
     }
 
-    /// Producers spent the shares of an open round on the reserve, and then the low-rate client had to wait with them.
+    /// Producers used up the reserve of unflushed bytes with their shares of one flush, and then the low-rate client
+    /// had to wait with them.
     #[test]
     fn an_open_round_ends_near_the_limit_of_unsynced_bytes() {
         let mut share = Share::default();

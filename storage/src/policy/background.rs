@@ -27,7 +27,7 @@ pub(super) struct Background {
     pub(super) was_flush_alone: bool,
     /// When the next piece of throttled work may start.
     next_throttled_start: Duration,
-    /// Until when low-priority work counts as running unthrottled.
+    /// The time until which low-priority background I/O counts as running without a throttle.
     unthrottled_until: Duration,
 }
 
@@ -81,7 +81,8 @@ impl DiskPolicy {
         2 * self.estimate().flush_time()
     }
 
-    /// Lets another window begin during the running flush, because the next piece has waited for [`Self::patience`].
+    /// Allows another window of background I/O during the running flush, because the next piece has waited for
+    /// [`Self::patience`].
     pub fn record_lost_patience(&mut self) {
         self.background.begun_during_flush = self.background.begun_during_flush.and(Some(0));
     }
@@ -110,13 +111,13 @@ impl DiskPolicy {
         self.background.running_pieces > 0
     }
 
-    /// Lets only one window of work begin until [`Self::end_flush`]. A flush that syncs segments needs the device many times, and
-    /// would wait behind a window each time.
+    /// Allows only one window of background I/O until [`Self::end_flush`]. A flush that syncs segments needs the device
+    /// many times, and would wait behind a window each time.
     pub fn begin_flush(&mut self) {
         self.background.begun_during_flush = Some(self.background.running_bytes);
     }
 
-    /// Lets no more work begin during the running flush.
+    /// Keeps further background I/O from starting during the running flush.
     pub fn hold_back_work(&mut self) {
         self.background.begun_during_flush = self.background.begun_during_flush.and(Some(LARGEST_WINDOW_BYTES));
     }
@@ -132,7 +133,7 @@ impl DiskPolicy {
         now < self.background.unthrottled_until
     }
 
-    /// Returns the bytes that the disk does in this time, within the limits of a window.
+    /// Returns the bytes that the disk transfers in this time, clamped to the limits for background I/O in flight.
     pub(super) fn window_of(&self, time: Duration) -> u64 {
         self.estimate().bytes_in(time).clamp(self.sizes.window_bytes, LARGEST_WINDOW_BYTES)
     }

@@ -12,7 +12,7 @@ use crate::limits::{
     WIDEST_COLD_READ_BYTES, WINDOW_DELAYS, WINDOW_TIME,
 };
 
-/// The current estimate. Both values are zero until they were measured.
+/// The estimated latency and throughput of a disk. Both are zero until they have been measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskEstimate {
     /// The time of a small flush that has the disk to itself.
@@ -25,9 +25,9 @@ pub struct DiskEstimate {
 #[derive(Debug, Default)]
 pub(super) struct DiskMeter {
     pub(super) estimate: DiskEstimate,
-    /// The shortest delay of the running period, and when that period began.
+    /// The lowest latency of the current measurement period, and when that period began.
     newest_delay: Option<(Duration, Duration)>,
-    /// When the running measurement of the rate began, and the bytes that were done since.
+    /// When the current throughput measurement began.
     began: Duration,
     bytes: u64,
     /// How long the disk has been busy during the running measurement.

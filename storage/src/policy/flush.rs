@@ -51,12 +51,12 @@ pub struct FlushObservation {
     pub waiting_bytes: usize,
 }
 
-/// The bytes that the syncs of a flush write.
+/// The bytes that a flush writes by fsyncing segments.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SyncedBytes {
     /// The synced bytes that belong to the flush's own entries.
     pub new: usize,
-    /// The synced bytes that earlier flushes have journalled.
+    /// The synced bytes that earlier flushes had already made durable in the journal.
     pub backlog: u64,
     /// The number of logs whose segments are synced.
     pub logs: usize,

@@ -54,7 +54,7 @@ pub struct DiskPolicy {
     background: Background,
 }
 
-/// The lower limits of the policy. Simulations with small records lower them, so that they reach all rules.
+/// Minimum sizes in the disk policy. Simulations with small records lower them, so that they exercise all rules.
 #[derive(Clone, Copy, Debug)]
 pub struct LeastSizes {
     /// The least bytes of background work that may be at the device at a time.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The sums of a running or finished period.
+/// The flush statistics of one measurement period of the disk policy.
 #[derive(Debug, Default)]
 pub(super) struct Period {
     pub(super) length: Duration,

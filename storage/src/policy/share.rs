@@ -22,7 +22,7 @@ impl Share {
         true
     }
 
-    /// Whether the producer may append this many bytes.
+    /// Whether the producer's share of the disk bandwidth allows it to append this many bytes.
     pub(super) fn covers(&self, bytes: usize) -> bool {
         self.bytes >= bytes as u64
     }

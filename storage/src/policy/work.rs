@@ -11,7 +11,7 @@ pub enum DiskWork {
     WriteBack,
     /// Fills new journal files with zeros.
     JournalFile,
-    /// Reads for a client, and all reads without another kind.
+    /// Reads for a client, and any read that belongs to no other kind of work.
     Read,
     /// Reads what a consumer will fetch next.
     ReadAhead,

@@ -43,7 +43,7 @@ impl DiskPolicy {
         pieces.min(URGENT_PIECES) * self.piece_bytes(now)
     }
 
-    /// Returns the dirty bytes above which write-back lags.
+    /// Returns the number of dirty bytes above which background write-back counts as falling behind.
     pub(super) fn lagging_bytes(&self) -> u64 {
         (DIRTY_PIECES + LAGGING_PIECES) * self.paced_piece_bytes()
     }

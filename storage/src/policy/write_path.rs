@@ -17,7 +17,8 @@ const SATURATED_UNTIL: f64 = 0.25;
 const NEWEST_WEIGHT: f64 = 0.25;
 /// A trial of a write path ends during its warm-up if the other path is this many times as fast.
 const HOPELESS_RATIO: f64 = 1.4;
-/// The disk or the load has changed if the throughput differs by this ratio from that before the last trial.
+/// The disk or the load counts as changed if throughput differs by this ratio from before the other write path was last
+/// tried.
 const CHANGE_RATIO: f64 = 1.25;
 
 /// How long the disk has to be saturated between two switches of the write path, unless a trial fails.
@@ -57,9 +58,9 @@ struct Stint {
     length: Duration,
     /// The number of warm-up periods after the switch, which say little about the write path.
     transitions: u32,
-    /// The periods that were measured.
+    /// The number of periods that were measured since the switch to this write path.
     periods: u32,
-    /// The throughput that the path had before.
+    /// The throughput of this write path when it was used before.
     earlier_throughput: f64,
 }
 
@@ -88,7 +89,7 @@ impl PathChoice {
         self.path() == Some(WritePath::Journal) && self.stint.is_trial && self.stint.transitions < RATE_FLUSHES
     }
 
-    /// Chooses the path for the next period.
+    /// Records a period's measurements, and chooses the write path (journal or segment fsync) for the next one.
     pub(super) fn record(&mut self, period: &Period) {
         let was_saturated = self.is_saturated;
         self.update_saturation(period);
@@ -142,7 +143,7 @@ impl PathChoice {
         self.is_saturated = self.pressure >= if self.is_saturated { SATURATED_UNTIL } else { SATURATED_FROM };
     }
 
-    /// Whether a period after a switch says little about the new path.
+    /// Whether a period just after a switch of the write path is not representative of the new path.
     fn is_transition(&self, period: &Period) -> bool {
         let is_early = self.stint.transitions == 0 || self.needs_short_period();
         let syncs_backlog = self.path == WritePath::Sync && period.has_reduced_backlog();

@@ -1,4 +1,4 @@
-//! The batches that a read has found, and their place in a segment file.
+//! The batches that a read has found, and their position in a segment file.
 
 use std::io;
 use std::ops::Range;

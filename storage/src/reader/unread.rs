@@ -10,10 +10,10 @@ use super::LogReader;
 use crate::entry::Frame;
 use crate::error::StorageError;
 
-/// A count reads at most this many batch headers. Beyond them, every offset counts as a record.
+/// Counting unread records reads at most this many batch headers. Beyond them, every offset counts as a record.
 const MAX_BATCHES: usize = 20_000;
 
-/// The records from an offset on.
+/// A count of the records from an offset to the end of a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Unread {
     /// The number of unread records, including those of open transactions and those that compaction has removed.

@@ -16,7 +16,7 @@ use crate::terms::{TermStart, Terms};
 /// Stands for a missing timestamp, because an `Option` would double the field.
 const NO_TIMESTAMP: i64 = i64::MIN;
 
-/// A segment that is sealed, synced, and wholly described by its index file.
+/// A compact description of a segment that is sealed, synced and fully indexed, from which it can be loaded again.
 pub(crate) struct Outline {
     end: u64,
     next_offset: Offset,
@@ -52,7 +52,7 @@ pub(crate) struct Overview {
 }
 
 impl Overview {
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// Returns the segment's highest timestamp, partly taken from batch headers without checking their records.
     pub(crate) fn max_timestamp(&self) -> Option<Timestamp> {
         self.timestamps.highest().map(Timestamp)
     }

@@ -46,7 +46,7 @@ pub(super) struct SegmentIndex {
     account: Option<RowAccount>,
 }
 
-/// The part that is read from the index file.
+/// The part of a segment's index that is read from its file rather than kept in memory.
 #[derive(Clone, Copy, Default)]
 struct Stored {
     /// The bytes of the segment that the index file covers; 0 if the whole index is in memory.
@@ -91,7 +91,7 @@ impl SegmentIndex {
         self.account.as_ref().is_some_and(|account| account.bytes() > 0 && account.budget().is_far_exceeded())
     }
 
-    /// Whether more is in memory than a segment should keep there.
+    /// Whether the segment keeps more of its index in memory than it should.
     pub(super) fn is_crowded(&self) -> bool {
         self.recent.rows.len() + self.recent.internal.len() + self.recent.aborted.len() >= RECENT_INDEX_ITEMS
     }
@@ -164,7 +164,7 @@ impl SegmentContent {
         rows.get(rows.partition_point(is_before).checked_sub(1)?).copied()
     }
 
-    /// Notes the present end as one to write an index for, if enough was added since the last one.
+    /// Marks the segment's current end as due for an index file, if enough was appended since the last one.
     pub(super) fn note_index_due(&mut self) {
         let is_due = self.end >= self.index.tried_at + INDEX_EVERY || self.index.added >= RECENT_INDEX_ITEMS;
         if is_due {
@@ -172,7 +172,7 @@ impl SegmentContent {
         }
     }
 
-    /// Has the next sync write an index up to the present end.
+    /// Makes the next sync write an index file up to the segment's current end.
     pub(crate) fn request_index(&mut self) {
         if self.index.due.is_none() && self.end > self.index.tried_at {
             self.index.due = Some(self.summary());
@@ -356,7 +356,7 @@ impl Segment {
         }
     }
 
-    /// Prepares for more writes.
+    /// Prepares a segment for more writes, by bringing the last row of its index into memory.
     pub(crate) fn reopen(&self) -> Result<(), StorageError> {
         let mut content = self.content.write();
         if content.index.recent.rows.is_empty() {

@@ -42,7 +42,7 @@ const PIECE_BYTES: u64 = 4 << 20;
 pub(crate) struct SegmentTimestamps {
     /// The position up to which the timestamps of all records were read.
     read_to: Cursor,
-    /// The highest timestamp before `read_to`.
+    /// The highest timestamp among the records before the position `read_to`.
     max: Option<i64>,
     /// The highest timestamp in the headers of batches whose records were not read yet.
     max_claimed: Option<i64>,
@@ -50,7 +50,7 @@ pub(crate) struct SegmentTimestamps {
     first: Option<i64>,
     /// A version number that rises when a truncation or a reset invalidates the timestamps that were read.
     truncations: u32,
-    /// Whether an older version sealed the segment, which trusted the headers.
+    /// Whether an older release sealed the segment, taking timestamps from batch headers without checking the records.
     is_only_claimed: bool,
 }
 
@@ -131,12 +131,12 @@ impl SegmentTimestamps {
         }
     }
 
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// Returns the segment's highest timestamp, partly taken from batch headers without checking their records.
     pub(super) fn highest(&self) -> Option<i64> {
         self.max.max(self.max_claimed)
     }
 
-    /// Whether all `end` bytes were read, or a timestamp that is `until` or later.
+    /// Whether no more timestamps need to be read: all `end` bytes were read, or one at or after `until` was found.
     pub(super) fn is_certain(&self, end: u64, until: i64) -> bool {
         self.read_to.position == end || self.max.is_some_and(|newest| newest >= until)
     }
@@ -159,7 +159,8 @@ impl SegmentTimestamps {
         }
     }
 
-    /// Moves the cursor. At the segment's end, the exact maximum replaces the estimate.
+    /// Advances the position up to which timestamps were read. At the segment's end, the exact maximum replaces the
+    /// estimate.
     fn reach(&mut self, upto: Cursor, end: u64) {
         self.read_to = upto;
         if upto.position == end {
@@ -169,7 +170,7 @@ impl SegmentTimestamps {
 }
 
 impl SegmentContent {
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// Returns the segment's highest timestamp, partly taken from batch headers without checking their records.
     pub(crate) fn max_timestamp(&self) -> Option<Timestamp> {
         self.timestamps.highest().map(Timestamp)
     }

@@ -22,7 +22,7 @@ const LARGEST_PAGE_BYTES: u64 = 64 << 10;
 #[derive(Default)]
 struct Ranges(Vec<(u64, u64)>);
 
-/// The trusted bytes of one segment.
+/// The byte ranges of one segment that were recently written or verified, and need no new CRC check.
 #[derive(Default)]
 pub(crate) struct Trust {
     round: u64,

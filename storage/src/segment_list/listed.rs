@@ -37,7 +37,7 @@ enum Form {
     Unloaded(Outline),
 }
 
-/// What the segments of one log need to be loaded.
+/// The state that all segments of one log share, and need in order to be loaded.
 pub(super) struct Home {
     pub(super) files: Arc<OpenFiles>,
     pub(super) store: Arc<StoreSegments>,

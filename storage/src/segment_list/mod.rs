@@ -49,7 +49,7 @@ impl SegmentList {
         self.unsettled.last()
     }
 
-    /// The active segment, and before it the sealed ones that wait for a sync.
+    /// Returns the segments that must stay loaded: the sealed ones that wait for an fsync, and the active one.
     pub(crate) fn unsettled(&self) -> &[Arc<Segment>] {
         &self.unsettled
     }
@@ -64,7 +64,7 @@ impl SegmentList {
         self.unsettle(segment);
     }
 
-    /// Leaves the sealed segments to the cache once they are synced and have their index.
+    /// Makes sealed segments evictable by the cache, once they are synced and have their index file.
     pub(crate) fn settle(&mut self) {
         let sealed = self.unsettled.len().saturating_sub(1);
         let settled = self.unsettled.extract_if(..sealed, |segment| !segment.needs_sync());

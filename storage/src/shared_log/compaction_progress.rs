@@ -30,7 +30,7 @@ pub(crate) struct Progress {
 /// The work that this process's last compaction pass has left for later.
 #[derive(Clone, Copy)]
 pub(crate) struct LastPass {
-    /// The offset after the segments that the pass could use.
+    /// The offset after the segments that were eligible for the last compaction pass.
     pub(crate) end: Offset,
     /// The smallest free disk space with which one of the skipped segments could be rewritten.
     pub(crate) needed_bytes: Option<u64>,
@@ -55,7 +55,7 @@ pub struct UnreadBatch {
     pub base_offset: Offset,
     /// The offset after the batch.
     pub next_offset: Offset,
-    /// The reason.
+    /// Why the batch's records could not be read.
     pub error: RecordsError,
     /// The decompression limit with which the read failed.
     pub(crate) inflated_bytes: usize,

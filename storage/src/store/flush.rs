@@ -19,7 +19,7 @@ use crate::log::LogHandle;
 pub enum Route {
     /// The journal record holds a copy of the entries.
     Journal,
-    /// The segments are synced, at the same time as the record if that is safe.
+    /// The log's segments are fsynced, in parallel with the journal record if that is safe.
     Segments,
     /// The segments are synced before the journal record is written, because the record needs their checkpoint.
     SegmentsFirst,
@@ -140,7 +140,7 @@ impl Store {
         failed
     }
 
-    /// Leaves a checkpoint to the next record.
+    /// Defers a log's checkpoint to the next journal record.
     fn defer(&self, log: LogId, checkpoint: Checkpoint) {
         if planted!(DeferredCheckpointLost) {
             return;
@@ -148,7 +148,7 @@ impl Store {
         self.deferred.lock().push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] });
     }
 
-    /// Whether checkpoints wait for the next record.
+    /// Whether checkpoints are waiting for the next journal record.
     pub(super) fn has_deferred(&self) -> bool {
         !self.deferred.lock().is_empty()
     }

@@ -124,7 +124,7 @@ impl Store {
         log.0.state.read().next_offset != synced_end
     }
 
-    /// Has one of the next rounds of [`Store::maintain`] sync a log and journal its checkpoint.
+    /// Queues a log, so that one of the next rounds of [`Store::maintain`] syncs it and journals its checkpoint.
     pub fn sync_soon(&self, log: LogHandle) {
         let mut idle = self.idle.lock();
         if idle.iter().all(|other| other.id() != log.id()) {

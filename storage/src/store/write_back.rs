@@ -24,7 +24,7 @@ use crate::limits::{DIRTY_PIECES, OPERATION_BYTES, PARALLEL_SYNC_LOGS, SORTED_LO
 use crate::log::LogHandle;
 use crate::segment::Segment;
 
-/// Ranges of segments that go to the device together.
+/// Ranges of segment files that one step of write-back sends to the device together.
 #[derive(Default)]
 struct Piece {
     ranges: Vec<(Arc<Segment>, Range<u64>)>,

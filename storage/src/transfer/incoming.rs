@@ -22,7 +22,7 @@ use crate::segment::{Segment, file_name};
 use crate::shared_log::{AllLogs, Progress};
 use crate::snapshots;
 
-/// The incomplete file. It is renamed once all of it is durable.
+/// The name of the partly received file of a log transfer. It is renamed once all of it is durable.
 const PART: &str = "part";
 
 /// A log that is being received.

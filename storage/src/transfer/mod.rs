@@ -23,10 +23,10 @@ use crate::log::Snapshot;
 /// The first bytes of a frame: everything that its CRC does not cover, and the CRC itself.
 const HEAD: usize = 21;
 
-/// What a transfer consists of.
+/// The description of a log transfer to another node: its snapshot and its segment files.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Manifest {
-    /// The machine as of the roll, which is the last entry sent.
+    /// The snapshot as of the last entry sent, which is the entry that began a new segment (a roll).
     pub snapshot: Snapshot,
     /// Contiguous segments, oldest first. The last one contains only the roll.
     pub files: Vec<TransferFile>,

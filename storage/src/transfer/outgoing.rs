@@ -28,7 +28,8 @@ pub struct OutgoingTransfer {
     reached: Mutex<Option<(usize, LinkedSegment, Cursor)>>,
 }
 
-/// The pinned files. A log may have very many, so each is opened only while it is read.
+/// Hard links that keep the files of a log while it is sent. There may be very many, so each is opened only while it is
+/// read.
 struct Links {
     files: Arc<OpenFiles>,
     dir: PathBuf,
@@ -45,7 +46,7 @@ struct LinkedSegment {
 }
 
 impl OutgoingTransfer {
-    /// Pins the files of a log as of its newest snapshot.
+    /// Starts an outgoing transfer by hard-linking the files of a log as of its newest snapshot.
     pub(crate) fn pin(log: &SharedLog, dir: PathBuf) -> Result<Self, StorageError> {
         log.check_usable()?;
         let disk = log.files.disk().as_ref();

@@ -29,7 +29,7 @@ struct Writer {
     open: BTreeMap<i64, Offset>,
     /// Key and value of every committed or plain record, by offset.
     committed: BTreeMap<i64, (String, String)>,
-    /// The same for open transactions.
+    /// Key and value of every record in an open transaction, by producer and offset.
     undecided: BTreeMap<i64, BTreeMap<i64, (String, String)>>,
     decisions: u64,
 }

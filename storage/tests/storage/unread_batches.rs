@@ -113,7 +113,7 @@ impl TestLog {
     }
 }
 
-/// Builds a batch of such keys as [`TestLog::keys`] returns, with values of this size.
+/// Builds a batch from keys in the notation of [`TestLog::keys`], with values of this size.
 fn batch(keys: &str, value_bytes: usize) -> BytesMut {
     let value = "v".repeat(value_bytes);
     let mut builder = BatchBuilder::new(Compression::Zstd).level(9);

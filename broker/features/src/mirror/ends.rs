@@ -41,7 +41,7 @@ async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMir
     Ok(descriptions)
 }
 
-/// Fails if the last passes have left out something that these topics need.
+/// Fails if the mirror's last sync passes could not copy a resource that these topics need.
 pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[String]) -> Result<(), String> {
     // Other nodes send the names of kinds, and a newer release may have more of them.
     for finding in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.findings) {
@@ -54,7 +54,7 @@ pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[Str
     Ok(())
 }
 
-/// Returns what the leaders report. The partitions of a node that does not answer are missing.
+/// Returns the mirror status that partition leaders report. Partitions of a node that does not answer are missing.
 pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
     let mut reports = ByPartition::new();
     for topic in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.topics) {

@@ -39,7 +39,7 @@ pub(super) const MIRROR_FILTER_BYTES: usize = 4 << 20;
 pub(super) const MIRROR_OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a mirror copies everything but records and offsets.
 pub(super) const MIRROR_STATE_INTERVAL: Duration = Duration::from_secs(10);
-/// How much each topic whose settings are read, or each schema, adds to the interval between two passes of a mirror.
+/// How much each topic whose settings are read, or each schema, lengthens the interval between a mirror's sync passes.
 pub(super) const MIRROR_ITEM_INTERVAL: Duration = Duration::from_millis(30);
 pub(super) const MIRROR_LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 /// How soon the controller's leader begins to copy the state of a new mirror.
@@ -52,7 +52,7 @@ pub(super) const MIRROR_DESCRIBED_TOPICS: usize = 200;
 pub(super) const MIRROR_FETCHED_GROUPS: usize = 100;
 /// How long an unresponsive broker of the source may delay copying the group offsets of the other brokers.
 pub(super) const MIRROR_GROUPS_WAIT: Duration = Duration::from_secs(5);
-/// How long a dry run reads a registry. The client waits half as long again.
+/// How long a mirror's dry run may read the source's schema registry. The client waits 1.5 times as long.
 pub(super) const MIRROR_REGISTRY_CHECK_TIME: Duration = Duration::from_secs(100);
 /// How long a reader of an unknown schema waits for the lookup in the registries of the mirrors' sources.
 pub(super) const MIRROR_SCHEMA_WAIT: Duration = Duration::from_secs(5);
@@ -65,7 +65,7 @@ pub(super) const PROMOTION_WAIT: Duration = Duration::from_secs(20);
 pub(super) const PROMOTION_CHECK_TIME: Duration = Duration::from_secs(110);
 /// How long a promotion waits for the report of a node.
 pub(super) const PROMOTION_REPORT_WAIT: Duration = Duration::from_secs(3);
-/// How long an attempt waits for the pass over the registry, which goes on afterwards.
+/// How long a promotion attempt waits for the last copy of the schema registry, which continues after the timeout.
 pub(super) const PROMOTION_REGISTRY_WAIT: Duration = Duration::from_secs(60);
 /// The size to which the source shortens the list of a share group's failed records.
 pub(super) const MIRROR_FAILED_BYTES: i32 = 128 * 1024;

@@ -32,11 +32,11 @@ use highwater_services::shell::Shell;
 pub use self::records::copy_records;
 pub use self::source::Source;
 
-/// How the client id of a mirror begins. A source of our own then sends the batches as it stores them.
+/// The prefix of a mirror's client id. If the source is Highwater, it then sends batches exactly as it stores them.
 pub const CLIENT_ID_PREFIX: &str = "highwater-mirror-";
 
-/// Has the controller change a mirror. Completes once this node's image includes the result. An action that
-/// copies topics gets a result for each of them.
+/// Asks the controller to change a mirror. Completes once this node's image includes the result. An action that copies
+/// topics gets a result for each of them.
 pub async fn edit(
     shell: &Arc<Shell>,
     mirror: &Mirror,

@@ -26,7 +26,7 @@ use super::{Rejection, Source, edit, state};
 /// The error that says that a later attempt may succeed.
 const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
 
-/// What to promote.
+/// One attempt to promote mirrored topics, so that they accept writes.
 pub struct Attempt<'a> {
     pub shell: &'a Arc<Shell>,
     pub mirror: &'a Mirror,
@@ -38,7 +38,8 @@ pub struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Promotes the topics once they have everything, and then reads the source again.
+    /// Runs a planned promotion: waits until the topics are fully copied, promotes them, and reads the source's end
+    /// offsets again.
     pub async fn planned(&mut self) -> Result<(), Rejection> {
         let source =
             Source::new(self.shell, self.mirror).map_err(|why| Rejection::new(ErrorCode::InvalidConfig, why))?;
@@ -70,7 +71,8 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    /// Promotes the topics as they are. It needs no source, and returns the last ends that the leaders have heard of.
+    /// Runs a forced promotion: promotes the topics as they are, without the source. Returns the source's last known
+    /// end offsets.
     pub async fn forced(&mut self) -> Result<(), Rejection> {
         let reports = local_reports(self.shell, self.mirror).await.unwrap_or_default();
         let promotion = self.promotion(&self.shell.image())?;
@@ -178,7 +180,7 @@ impl Attempt<'_> {
         Ok(ends)
     }
 
-    /// Adds the source's ends, also those of the partitions and the topics that it has and the mirror lacks.
+    /// Adds the source's end offsets, including those of partitions and topics that the mirror has not created.
     async fn add_source_ends(&self, source: &Source, ends: &mut ByPartition<PartitionEnd>) -> Result<(), String> {
         let mut topics: Vec<String> =
             ends.keys().filter(|(_, partition)| *partition == 0).map(|(topic, _)| topic.clone()).collect();
@@ -205,7 +207,7 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    /// Returns all partitions with their copied ends.
+    /// Waits for the promotion, and returns all partitions with the offsets up to which they were copied.
     async fn wait_until_promoted(&mut self) -> Result<ByPartition<PartitionEnd>, Rejection> {
         let deadline = Instant::now() + PROMOTION_WAIT;
         loop {
@@ -268,7 +270,8 @@ impl Attempt<'_> {
         Ok(self.named_topics(image)?.into_iter().filter(|topic| topic.is_copied()).collect())
     }
 
-    /// Returns the copied partitions of some of the named topics, with the ends that the controller has.
+    /// Returns the mirrored partitions of some of the named topics, with the end offsets that the controller has
+    /// stored.
     fn partitions(
         &self,
         image: &Image,

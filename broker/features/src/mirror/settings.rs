@@ -27,7 +27,7 @@ const OF_THE_CLUSTER: [&str; 10] = [
 /// behave as if it were set.
 pub const ALL_ACLS: &str = "all-acls";
 
-/// The settings that are no properties of a client, with their defaults.
+/// The mirror's own settings and their defaults, as opposed to the properties of its Kafka and registry clients.
 const OWN: [(&str, Option<&str>); 11] = [
     (SOURCE, None),
     (REGISTRY, None),
@@ -42,7 +42,7 @@ const OWN: [(&str, Option<&str>); 11] = [
     (USER_GROUPS, None),
 ];
 
-/// The properties of the clients. None names a file, because a node reads no file for a client.
+/// The allowed client properties of a mirror that are not secret. None names a file: nodes read no files for clients.
 const PUBLIC_PROPERTIES: [&str; 13] = [
     "source.security.protocol",
     "source.sasl.mechanism",
@@ -75,7 +75,8 @@ pub struct MirrorSettings {
     pub(super) topics: Filter,
     pub(super) groups: Filter,
     asks_for_all_acls: bool,
-    /// A partition begins at its first record of this time or later, in ms since 1970.
+    /// The time at which copying begins, in ms since 1970: each partition starts at its first record of this time or
+    /// later.
     pub from_ms: Option<i64>,
     /// The bytes that one node may fetch in a second.
     pub(crate) rate: Option<i64>,
@@ -247,7 +248,7 @@ fn unknown(name: &str) -> String {
     format!("a mirror has no setting {shown:.100}: {advice}")
 }
 
-/// Returns a change as the audit log shows it.
+/// Returns a change of mirror settings with secret values hidden, for the audit log.
 pub fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirrorSetting) -> String {
     let Some(name) = known_name(name) else { return "(unknown)".to_owned() };
     match value {

@@ -145,7 +145,7 @@ impl Decoder {
     }
 }
 
-/// Splits a key or value, unless it is null or names no schema.
+/// Splits a record's key or value into schema id and payload, unless it is null or has no schema id.
 fn split(record: &Record, part: Part) -> Option<Result<Framed<'_>, RecordError>> {
     let bytes = if part == Part::Key { record.key.as_deref()? } else { record.value.as_deref()? };
     let header = record.headers.iter().rfind(|header| header.key == part.header());

@@ -22,7 +22,7 @@ pub struct Finder {
     has_asked: bool,
 }
 
-/// A stored schema, and an image that has its references.
+/// A stored schema, and a metadata image that contains the schemas it references.
 pub(super) struct LocatedSchema {
     pub(super) id: i32,
     pub(super) definition: Arc<Definition>,
@@ -81,7 +81,7 @@ impl Finder {
         schema.is_some_and(|schema| schema.holders().any(|holder| holder.subject.name.ends_with("-key")))
     }
 
-    /// Finds a live version, or else the latest.
+    /// Finds a version of a subject that is not deleted, or the latest one if no version is given.
     pub async fn by_subject(&mut self, subject: &str, number: Option<i32>) -> Result<FoundSchema, RegistryError> {
         let subject = SubjectName::parse(subject, &self.context)?;
         if subject.context != self.context {

@@ -7,7 +7,8 @@ use highwater_protocol::records::record::Record;
 /// The bytes of a control character in JSON.
 const ESCAPE_BYTES: usize = 6;
 
-/// Reserves memory for the JSON of a record, and for one copy of that. Only the first `preview` bytes of each part count.
+/// Reserves memory for a record's JSON form and one copy of it. Only the first `preview` bytes of each part are
+/// counted.
 pub fn reserve_for_json(record: &Record, preview: usize) -> Result<ReservedMemory, RecordsError> {
     let headers = record.headers.iter().flat_map(|header| [Some(&header.key), header.value.as_ref()]);
     let parts = headers.chain([record.key.as_ref(), record.value.as_ref()]).flatten();

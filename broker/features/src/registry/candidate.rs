@@ -85,7 +85,8 @@ impl<'a> Candidate<'a> {
         Err(error)
     }
 
-    /// Finds the version that a submission means, also if it breaks a rule for new schemas or leaves out its references.
+    /// Finds the registered version that matches a submitted schema, even if that would be invalid as a new schema or
+    /// omits its references.
     pub(super) fn look_up(
         reader: &Reader,
         submission: &'a Submission,
@@ -113,7 +114,7 @@ impl<'a> Candidate<'a> {
         Err(error)
     }
 
-    /// Finds the newest version of its subject that has this schema, a live one if possible.
+    /// Finds the subject's newest version that has this schema, preferring one that is not deleted.
     pub(super) fn find(&self, reader: &Reader, or_deleted: bool) -> Option<Version> {
         let Submission { subject, format, text, id, version: number, .. } = self.submission;
         let mut forms = vec![self.own_form()];
@@ -176,7 +177,8 @@ impl<'a> Candidate<'a> {
             && rule_set.as_ref().is_none_or(|rule_set| *rule_set == stored.rule_set)
     }
 
-    /// Returns what would be stored. Unless it is imported, it takes over the latest version's metadata and rule set.
+    /// Returns the schema definition to store. Unless it is imported, it inherits the latest version's metadata and
+    /// rule set.
     pub(super) fn definition(&self, registry: &Registry) -> Definition {
         let Submission { subject, format, text, metadata, rule_set, id, guid, .. } = self.submission;
         let inherited = if id.is_none() { registry.live_versions(subject).next_back() } else { None };
@@ -251,7 +253,7 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Whether a stored version has this format, and breaks a rule for new schemas.
+/// Whether a stored schema version has this format, and would be rejected as a new schema today.
 fn is_irregular(registry: &Registry, version: &Version, format: Format) -> bool {
     let definition = &version.definition;
     let sources = sources::collect(registry, &definition.references).unwrap_or_default();
@@ -264,7 +266,7 @@ fn resolve_all(reader: &Reader, submission: &Submission, is_old: bool) -> Result
     submission.references.iter().map(|reference| resolve(reader, submission, reference, is_old)).collect()
 }
 
-/// Checks a reference, and replaces "the latest" by its number.
+/// Checks a schema reference, and replaces the version "latest" by its number.
 fn resolve(
     reader: &Reader,
     submission: &Submission,
@@ -287,7 +289,8 @@ fn resolve(
     Ok(Reference { name: name.clone(), target })
 }
 
-/// Returns metadata in which the number of its version is this one, or null. Clients look for a version by that property.
+/// Returns schema metadata with its version property set to this number, or to null. Clients look versions up by that
+/// property.
 fn numbered(metadata: &str, number: Option<i32>) -> String {
     let mut json: serde_json::Value = serde_json::from_str(metadata).unwrap_or_default();
     let Some(property) = json.pointer_mut("/properties/confluent:version") else { return metadata.to_owned() };

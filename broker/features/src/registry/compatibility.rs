@@ -12,7 +12,7 @@ use super::{Reader, Submission, no_controller, parse_with};
 /// Parsing this many bytes of an old version counts as one step of the comparison.
 const BYTES_PER_STEP: usize = 4;
 
-/// The versions to compare with.
+/// The versions of a subject that a schema is checked against for compatibility.
 #[derive(Clone, Copy, Debug)]
 pub enum Scope {
     /// The versions that a registration checks: all if the compatibility level is transitive, otherwise the latest.
@@ -21,7 +21,7 @@ pub enum Scope {
     Version(Option<i32>),
 }
 
-/// What a comparison has found. Each text names its version.
+/// The messages of a compatibility check. Each names the schema version that it is about.
 #[derive(Default, Debug)]
 pub struct CompatibilityFindings {
     pub problems: Vec<String>,

@@ -20,7 +20,7 @@ const UNSUPPORTED: [&str; 10] = [
 ];
 pub const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", true)];
 
-/// Returns a field that is set, and has no effect here.
+/// Returns the name of a registry config field that is set in the request, but not supported.
 pub fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static str> {
     for name in UNSUPPORTED {
         let Some(value) = given(fields, name) else { continue };
@@ -43,7 +43,7 @@ pub fn supported_fields(fields: &Map<String, Value>) -> Result<Config, String> {
     })
 }
 
-/// Returns what a word stands for, in any letter case.
+/// Looks up the value for a keyword, ignoring case.
 pub fn choose<T: Copy>(field: &str, given: Option<&Value>, words: &[(&str, T)]) -> Result<Option<T>, String> {
     let Some(given) = given else { return Ok(None) };
     let text = given.as_str().map_or_else(|| given.to_string(), str::to_owned);

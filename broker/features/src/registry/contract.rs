@@ -57,12 +57,12 @@ impl TryFrom<Value> for Text {
     }
 }
 
-/// Returns metadata as it is stored, or nothing if it says nothing.
+/// Returns a schema's metadata in its stored form, or nothing if all its fields are empty.
 pub fn metadata(json: &str) -> Result<String, String> {
     read::<Metadata>(json).map(|metadata| write(&metadata))
 }
 
-/// Returns a rule set as it is stored, or nothing if it says nothing.
+/// Returns a schema's rule set in its stored form, or nothing if all its fields are empty.
 pub fn rule_set(json: &str) -> Result<String, String> {
     let rules: RuleSet = read(json)?;
     check(&rules.migration_rules, &["UPGRADE", "DOWNGRADE", "UPDOWN"])?;
@@ -87,7 +87,7 @@ fn check(rules: &[Rule], modes: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-/// Empty fields go first, because clients send those of newer registries.
+/// Parses JSON after removing its empty fields, because clients send fields that only newer registries know.
 fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
     let mut value: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
     if !value.is_object() {
@@ -112,7 +112,7 @@ pub(super) fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// Removes the fields that say nothing. Properties and parameters are the user's, and stay as they are.
+/// Removes empty JSON fields. User-defined properties and parameters stay as they are.
 fn prune(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(prune),

@@ -52,7 +52,7 @@ fn stored_form(json: Option<&Value>, rewrite: fn(&str) -> Result<String, String>
     rewrite(&json.to_string()).map_err(invalid_schema)
 }
 
-/// Returns a version here that has the id of an import, if its schema is another.
+/// Returns a local schema version that uses the id of an imported schema for a different schema.
 pub(crate) async fn has_other_schema(
     shell: &Arc<Shell>,
     import: &Submission,

@@ -7,7 +7,7 @@ pub(super) const REGISTRY_CATCH_UP: Duration = Duration::from_secs(2);
 /// From this size on, including references, a schema counts as large. Work on large schemas has a separate fair share
 /// of the threads.
 pub(super) const LARGE_SCHEMA_BYTES: usize = 16 << 10;
-/// Records of a batch that validation sorts by their schemas at a time, so that it parses each of those once.
+/// Number of a batch's records that validation groups by schema at a time, so that it parses each schema once.
 pub(super) const SORTED_RECORDS: usize = 100_000;
 /// For a schema that omits its references: how many reference lists of its subject's newest versions are tried.
 pub(super) const BORROWED_REFERENCES: usize = 10;

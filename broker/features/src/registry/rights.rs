@@ -33,7 +33,7 @@ pub struct Reader {
     pub is_current: bool,
 }
 
-/// The versions that a search has met, and that the user does not see.
+/// The schema versions that a search has visited, and that the user has no permission to see.
 #[derive(Default)]
 struct HiddenVersions<'a> {
     all: HashSet<&'a VersionName>,
@@ -66,13 +66,13 @@ impl Reader {
         Party::new(self.session.user(), bytes >= LARGE_SCHEMA_BYTES, name)
     }
 
-    /// Takes the newest image, if possible one that has all that was committed before the call.
+    /// Reads the registry from the newest metadata image, after trying to catch up with all commits before the call.
     pub async fn catch_up(&mut self) {
         self.is_current = super::catch_up(&self.shell).await;
         self.image = self.shell.image();
     }
 
-    /// Answers from the newest image.
+    /// Reads the registry from the node's current metadata image, without catching up.
     pub async fn newest<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         self.catch_up().await;
         super::unless_stale(self.is_current, answer(self))
@@ -158,7 +158,7 @@ impl Reader {
         Requester { session: &self.session, client_id: &self.client_id, key }
     }
 
-    /// Finds a subject that the user sees, among these versions and all that reference them.
+    /// Finds a subject that the user may see, among these schema versions and all that reference them.
     fn visible_user<'a>(&'a self, versions: impl IntoIterator<Item = &'a VersionName>) -> Option<&'a SubjectName> {
         let mut hidden = HiddenVersions::default();
         let mut visible = self.first_visible(versions, &mut hidden);
@@ -169,7 +169,7 @@ impl Reader {
         visible
     }
 
-    /// Returns the first subject that the user sees, and adds the versions before it to `hidden`.
+    /// Returns the first subject that the user may see, and adds the versions before it to `hidden`.
     fn first_visible<'a>(
         &self,
         versions: impl IntoIterator<Item = &'a VersionName>,

@@ -19,7 +19,7 @@ use super::limits::SORTED_RECORDS;
 /// The id of a schema, and the payload.
 pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
 
-/// Why a batch does not pass.
+/// Why a batch fails schema validation.
 #[derive(Debug)]
 pub enum Failure {
     /// The batch is malformed, or too large when decompressed.
@@ -40,7 +40,8 @@ impl From<RecordsError> for Failure {
     }
 }
 
-/// Checks a batch of at most `limit` bytes when decompressed. May take long if a rule needs parsing.
+/// Validates a batch's records against their schemas, decompressing at most `limit` bytes. May be slow if it parses a
+/// schema.
 pub fn validate(
     shell: &Shell,
     topic: &str,
@@ -71,7 +72,7 @@ pub fn validate(
     Ok(())
 }
 
-/// The check of keys, or of values.
+/// The schema validation of either the keys or the values of a batch.
 struct Check<'a> {
     registry: &'a Registry,
     cache: &'a SchemaCache,
@@ -79,7 +80,7 @@ struct Check<'a> {
     context: &'a str,
     part: Part,
     rule: SchemaRule,
-    /// The last schema that passed. Most batches have only one.
+    /// The last schema that passed validation, as a cache. Most batches use only one.
     passed: Option<Passed>,
 }
 
@@ -165,13 +166,14 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Returns the id and the payload of the key or value, unless that is null.
+    /// Splits the record's key or value into schema id and payload, unless it is null.
     fn split<'r>(&self, record: &BorrowedRecord<'r>) -> Option<Result<Framed<'r>, RecordError>> {
         let bytes = if self.part == Part::Key { record.key } else { record.value };
         Some(frame::split(bytes?, record.headers.last(self.part.header().as_bytes())))
     }
 
-    /// Checks that a header has no part of the payload, and leaves no part of a position to it. Clients would read other bytes.
+    /// Checks that a record's schema header holds only the schema id and, for Protobuf, the complete message indexes.
+    /// Otherwise clients would decode other bytes than were validated.
     fn check_header(&self, record: &BorrowedRecord<'_>, schema: &Schema) -> Result<(), RecordError> {
         let Some(header) = record.headers.last(self.part.header().as_bytes()) else { return Ok(()) };
         let (_, rest) = frame::split(&[], Some(header))?;
@@ -192,7 +194,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Checks that an id is that of a live version of the record's subject.
+    /// Checks that a schema id belongs to a version of the record's subject that is not deleted.
     fn admit(&self, id: SchemaId, payload: &[u8]) -> Result<Passed, Refusal> {
         let missing = |reason: String| Refusal { reason, may_be_new: true };
         let numbers: Vec<i32> = match id {

@@ -19,10 +19,10 @@ use tracing::Level;
 
 use super::{Reader, no_controller, parse_with};
 
-/// A smaller registry accepts schemas even while a node has no free memory.
+/// Up to this total size, the registry accepts new schemas even while a node has no free memory.
 const ALWAYS_ALLOWED_BYTES: u64 = 4 << 20;
 
-/// A user who asks for a change.
+/// A user who requests a change of the schema registry.
 #[derive(Clone)]
 pub struct Writer {
     pub reader: Reader,
@@ -80,7 +80,7 @@ impl Writer {
         .await
     }
 
-    /// Changes the settings of a subject or context. Returns them as they were.
+    /// Changes the registry settings of a subject or context. Returns the previous settings.
     pub async fn configure(
         &mut self,
         subject: &SubjectName,
@@ -119,7 +119,7 @@ impl Writer {
         Ok(edit)
     }
 
-    /// Plans and sends an edit until the controller stores one. Afterwards the reader's image has it.
+    /// Plans and sends a registry edit, retrying until the controller stores it. Afterwards it is visible to this user.
     pub(super) async fn change<T: Send + 'static>(
         &mut self,
         subject: &SubjectName,

@@ -7,19 +7,19 @@ use std::time::Duration;
 pub(super) const COPY_BYTES: usize = 64 * 1024;
 /// How long `/metrics` waits for other nodes to report lag. Prometheus' default time limit for a scrape is 10 s.
 pub(super) const LAG_WAIT: Duration = Duration::from_secs(3);
-/// Offsets in one DescribeLags request.
+/// Maximum number of offsets in one DescribeLags request.
 pub(super) const LAG_OFFSETS: usize = 1000;
 /// How long an error response waits for the new leader that it should name. A planned leadership transfer takes
 /// milliseconds.
 pub(super) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
 /// How long a request for metadata waits for the first leaders of new partitions, before it leaves them out.
 pub(super) const FIRST_LEADER_WAIT: Duration = Duration::from_millis(500);
-/// The least time for what Kafka does not count against a request's timeout: the flush of a partition's only replica, and the
-/// check of a transaction in a request without any time.
+/// Minimum time allowed for work that Kafka does not count against a request's timeout: the fsync of a partition's only
+/// replica, and the transaction check of a request with a timeout of zero.
 pub(super) const OWN_WORK_MS: u64 = 5000;
 /// How often a node checks whether a balance is due.
 pub(super) const AUTO_BALANCE_CHECK: Duration = Duration::from_secs(1);
-/// How long a balance that is due waits for nodes that are away.
+/// How long an automatic rebalance that is due waits for unavailable nodes.
 pub(super) const AUTO_BALANCE_WAIT: Duration = Duration::from_secs(600);
 /// How long a new subscription waits for the group of a deleted one to be removed.
 pub(super) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
@@ -29,9 +29,9 @@ pub(super) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
 pub(super) const ORIGIN_WAIT: Duration = Duration::from_secs(5);
 /// How often a description of a group's settings asks the group's coordinator again.
 pub(super) const ORIGIN_CHECK: Duration = Duration::from_millis(50);
-/// Names in one DescribeSubscriptions request.
+/// Maximum number of names in one DescribeSubscriptions request.
 pub(super) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
-/// Names in one DescribeRemoteStorage request.
+/// Maximum number of names in one DescribeRemoteStorage request.
 pub(super) const REMOTE_TOPICS: usize = 1000;
 /// Maximum length of each failure message in a DescribeRemoteStorage response, in characters.
 pub(super) const DESCRIBED_FAILURE_CHARACTERS: usize = 1000;
@@ -47,9 +47,9 @@ pub(super) const RECEIVE_WAIT_MS: u64 = 60_000;
 pub const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
 /// Most records in one SettleRecords request.
 pub const SETTLE_RECORDS: usize = 10_000;
-/// The size to which one response shortens the failed records of a group.
+/// Maximum size of a group's list of failed record ranges in one response. A longer list is truncated.
 pub(super) const FAILED_RANGES_BYTES: usize = 16 << 20;
-/// How long a request waits for the test of the bucket that it names or needs.
+/// How long a request waits for the access test of an object storage bucket.
 pub(super) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// A fetch that waits for the bucket pauses if one pass over its partitions has taken longer than this.
 pub(super) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
@@ -62,7 +62,7 @@ pub(super) const DECODED_MEMORY_FACTOR: usize = 6;
 pub(super) const LEAST_RESPONSE_BYTES: usize = 1 << 20;
 /// The working memory of a fetch for each byte of its request. A partition has at least 16 bytes there, and needs about 500 here.
 pub(super) const FETCH_MEMORY_FACTOR: usize = 32;
-/// The longest time for which a fetch that has no memory to wait for records holds back its empty response.
+/// Maximum delay of an empty fetch response when there is no memory to let the fetch wait for records.
 pub(super) const POLLING_PAUSE: Duration = Duration::from_millis(500);
 /// Most partitions of one ListOffsets that are searched by time at once.
 pub(super) const TIME_SEARCHES: usize = 8;

@@ -23,10 +23,10 @@ use super::limits::{LETTER_BYTES, LETTER_PRODUCERS, LETTER_WAIT};
 use crate::peer::PeerPort;
 use crate::server::delegated::{Delegate, Delegation};
 
-/// The setting by which a topic consents to the letters of any group.
+/// The topic setting that allows any group to write dead letters to the topic.
 const CONSENT: &str = LETTER_GROUP_ENABLE.name();
 
-/// A topic for letters, with a producer that has the writer's rights.
+/// A dead letter topic, with a producer that has the permissions of the user in whose name it writes.
 pub(super) struct DeadLetterTopic {
     pub(super) topic: String,
     pub(super) partitions: i32,
@@ -43,7 +43,7 @@ struct DeadLetterProducerKey {
     partitions: i32,
 }
 
-/// The producers that were used lately.
+/// A cache of recently used producers for dead letter topics.
 pub(super) struct Destinations {
     delegate: Delegate,
     peers: Option<PeerPort>,
@@ -55,7 +55,7 @@ impl Destinations {
         Self { delegate, peers, producers: Mutex::default() }
     }
 
-    /// Checks that a queue's letters may go to their topic now. The error says why not, and what to do.
+    /// Checks that a queue's dead letters may be written to their topic now. The error says why not, and what to do.
     pub(super) async fn get(&self, queue: &Queue, settings: &DeadLetterSettings) -> Result<DeadLetterTopic, String> {
         let shell = &self.delegate.shell;
         let name = settings.topic.as_str();

@@ -15,7 +15,7 @@ pub(super) const LETTER_WAIT: Duration = Duration::from_secs(10);
 /// The backoff after a failed write of dead letters.
 pub(super) const LETTER_BACKOFF: Backoff =
     Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(2) };
-/// Failed writes after which the node warns, and drops the letters of a group that has chosen that.
+/// Number of failed writes after which the node warns, and drops the dead letters of a group that is set to drop them.
 pub(super) const DROPPED_LETTER_TRIES: u32 = 5;
 /// Most cached producers of dead letters.
 pub(super) const LETTER_PRODUCERS: usize = 32;
@@ -23,7 +23,7 @@ pub(super) const LETTER_PRODUCERS: usize = 32;
 pub(super) const LETTER_IDLE: Duration = Duration::from_secs(30);
 /// Combinations of group and topic for which a node counts dead letters.
 pub(super) const LETTER_COUNTS: usize = 10_000;
-/// About what the headers of a letter take of a quota.
+/// The approximate size of a dead letter's headers, as charged to a quota.
 pub(super) const LETTER_HEADER_BYTES: usize = 300;
-/// How soon letters that wait for a quota notice that it was raised.
+/// How often throttled dead letters check whether their quota was raised.
 pub(super) const LETTER_QUOTA_CHECK: Duration = Duration::from_secs(1);

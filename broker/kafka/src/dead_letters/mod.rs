@@ -35,11 +35,12 @@ struct DeadLetterWriter {
     destinations: Destinations,
     writes: Arc<Pool>,
     meters: Meters,
-    /// The queues that have a task, and whether more letters were announced since it last looked.
+    /// The queues that have a writer task, each with whether new dead letters were announced since the task last
+    /// checked.
     busy: Mutex<BTreeMap<Arc<QueueId>, bool>>,
 }
 
-/// Runs a task for each queue that has letters to write.
+/// Runs a task for each queue that has dead letters to write.
 pub async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let shell = Arc::clone(&delegate.shell);
     let destinations = Destinations::new(delegate, peers);
@@ -132,7 +133,8 @@ impl DeadLetterWriter {
         }
     }
 
-    /// Writes the first letters, and finishes their records. The error says what is wrong, and what to do.
+    /// Writes a queue's next dead letters, and marks their records as finished. The error says what is wrong, and what
+    /// to do.
     async fn write_some(
         &self,
         queue: &Queue,

@@ -1,7 +1,8 @@
 //! Keeps dead letters within the produce quota of their owner.
 //!
-//! The leader of their topic would slow them down too, but only by delaying writes. Those would hold a turn that other users need, time
-//! out, and be repeated. So letters wait here, with meters of their own, because that leader may be another node.
+//! The leader of their topic would slow them down too, but only by delaying writes. Those would hold a slot that other
+//! users need, time out, and be repeated. So letters wait here, with meters of their own, because that leader may be
+//! another node.
 
 use std::time::Duration;
 

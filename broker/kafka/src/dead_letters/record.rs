@@ -28,7 +28,7 @@ pub(super) enum RecordCopy {
     Missing,
 }
 
-/// Returns the copy for each of the first records, as many as one write takes.
+/// Reads the failed records to copy into dead letters, as many as fit into one write.
 pub(super) async fn read_copies(
     shell: &Shell,
     queue: &Queue,
@@ -65,7 +65,7 @@ pub(super) async fn read_copies(
     Ok(copies)
 }
 
-/// Builds the letter of a record.
+/// Builds the dead letter for a failed record.
 pub(super) fn build(
     queue: &Queue,
     destination: &DeadLetterTopic,

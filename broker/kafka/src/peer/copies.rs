@@ -12,18 +12,18 @@ use tokio::time::Instant;
 use super::hello::{Hello, Welcome};
 use super::{PeerPort, ServingNode};
 
-/// How long a handshake waits for this node to reach its sender. Nodes give up on a connection after 2 s.
+/// How long a handshake waits for this node to connect back to the sender. Nodes give up on a connection after 2 s.
 const REACH_WAIT: Duration = Duration::from_secs(1);
 /// How often a waiting handshake checks whether this node has reached its sender.
 const REACH_CHECK: Duration = Duration::from_millis(10);
 /// A heartbeat that arrives this long after the handshake was not sent before a restart.
 const LATE_HEARTBEAT_MS: u64 = 500;
 
-/// What the operator of either node can do about a copy.
+/// Advice for the operator when two processes run with copies of one node's data directory.
 const ADVICE: &str =
     "if it runs on copied disks, list all nodes of the copy with their new addresses in --nodes on each of them";
 
-/// Why a process is not accepted.
+/// Why a connecting process is not accepted as the node that it claims to be.
 #[derive(Clone, Copy)]
 enum Objection {
     Duplicate,

@@ -63,7 +63,7 @@ pub(super) struct Welcome {
     /// Why the node is rejected. Empty if it is accepted.
     #[prost(string, tag = "1")]
     pub(super) rejection: String,
-    /// The node that answers. Older releases do not say.
+    /// The id of the answering node. Older releases omit it.
     #[prost(int32, optional, tag = "2")]
     pub(super) node_id: Option<i32>,
     /// The cluster id of the answering node. Release 0.4 omits it.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Bytes in flight in each direction of a connection that acts for a caller of the HTTP port.
+/// The buffer size in each direction of an in-memory connection that serves an HTTP caller.
 pub(super) const DELEGATED_BUFFER_BYTES: usize = 64 * 1024;
 /// How often a tunnel for an HTTP caller checks whether the node at its other end is unreachable.
 pub(super) const TUNNEL_CHECK: Duration = Duration::from_millis(250);

@@ -38,7 +38,7 @@ use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
 
-/// How often a node without a cluster asks its peers.
+/// How often a node that has not joined a cluster yet polls its peers.
 const FORMATION_INTERVAL: Duration = Duration::from_millis(50);
 /// How often a node without a cluster logs what it is waiting for.
 const FORMATION_LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -67,7 +67,7 @@ fn peer_addresses(listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
     nodes
 }
 
-/// What answers on the port for peers.
+/// The state of this node, which decides how the peer port answers.
 pub(crate) enum PortState {
     /// A node that has not joined a cluster yet.
     Forming(Box<Formation>),
@@ -91,17 +91,17 @@ pub struct PeerPort {
     peers: Arc<PeerClients>,
     /// Whether this process has known another node.
     has_had_peers: Arc<AtomicBool>,
-    /// When the log last named a caller that an empty node cannot join.
+    /// When this node last logged that a peer connected whose cluster it cannot join.
     caller_logged_at: Arc<Mutex<Option<Instant>>>,
     tls: Option<PeerTls>,
     /// Whether clients have to authenticate.
     requires_logins: bool,
     budget: Arc<Budget>,
-    /// Serves tunnels, once the node is ready.
+    /// Serves connections that other nodes open on behalf of HTTP callers. Set once the node is ready.
     delegate: Arc<std::sync::OnceLock<crate::server::delegated::Delegate>>,
 }
 
-/// Carries requests of a node without peers, which it answers itself.
+/// Runs the inter-node requests of a single-node cluster, which the node answers itself.
 pub fn connect_alone(served: ServingNode) -> JoinHandle<()> {
     tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(None)), None, served))
 }
@@ -126,7 +126,7 @@ impl PeerPort {
         tokio::spawn(incoming::listen(socket, self.clone()))
     }
 
-    /// Sets the nodes that requests go to, and whose certificates count.
+    /// Sets the cluster's nodes: the targets of requests, and the peers whose certificates are accepted.
     fn set_nodes(&self, listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
         let nodes = peer_addresses(listed);
         self.has_had_peers.store(true, Ordering::Release);

@@ -97,7 +97,7 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
     }
 }
 
-/// Tells this node if the other one has rejected it for its cluster or its data directory.
+/// Notifies this node if the peer has rejected it because of its cluster id or its data directory.
 fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, served: &ServingNode) {
     let Some(cause) = error.get_ref() else { return };
     let now = served.clocks.read().now;
@@ -115,7 +115,8 @@ fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, served: &
     }
 }
 
-/// Completes once the other node has got nothing at two checks in a row. TCP does not notice if a proxy on the way drops the bytes.
+/// Completes once two checks in a row show that the peer has received nothing. TCP does not notice if a proxy drops the
+/// bytes.
 async fn watch_arrivals(to: i32, lane: Lane, served: &ServingNode) -> io::Error {
     let mut was_dead = false;
     loop {
@@ -128,7 +129,7 @@ async fn watch_arrivals(to: i32, lane: Lane, served: &ServingNode) -> io::Error 
     }
 }
 
-/// Tells this node for how long DNS lacks the address at which the other one was reached. Clients have only DNS.
+/// Reports to this node for how long DNS has lacked the address at which the peer was reached. Clients depend on DNS.
 async fn watch_dns(dialer: &Dialer, served: &ServingNode) -> Infallible {
     if dialer.awaits_dns().await {
         tracing::info!(node = %dialer.to, "reached another node at an address that DNS does not have yet");

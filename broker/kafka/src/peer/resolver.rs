@@ -11,9 +11,9 @@ use highwater_services::config::PeerAddress;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-/// Shortest time from the end of a lookup to the start of the next.
+/// Minimum time between two DNS lookups of a node.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a connection waits for a lookup, if there is the result of an earlier one.
+/// How long a connection attempt waits for a DNS lookup before it uses the result of an earlier one.
 const LOOKUP_WAIT: Duration = Duration::from_millis(100);
 
 type AddressLookup = Pin<Box<dyn Future<Output = io::Result<Vec<SocketAddr>>> + Send>>;
@@ -33,7 +33,7 @@ struct Known {
 }
 
 impl Resolver {
-    /// Starts the first lookup.
+    /// Creates the resolver for a node's host, and starts the first DNS lookup.
     pub(super) fn of(node: &PeerAddress) -> Self {
         let host = node.host.clone();
         let port = node.port;

@@ -268,7 +268,7 @@ fn sending_process(request: &Request<Bytes>) -> Option<(i32, u64)> {
     Some((node_id.parse().ok()?, incarnation.parse().ok()?))
 }
 
-/// Whether a process with this access gets an answer to a request.
+/// Whether a peer process with this level of access may send a request.
 fn is_allowed(request: &Bytes, access: PeerAccess) -> bool {
     match access {
         PeerAccess::Full => true,

@@ -1,7 +1,8 @@
-//! The connections on the port for nodes that have not shown yet that they come from one.
+//! The connections on the peer port that have not yet shown that they come from a node.
 //!
-//! A new connection usually waits until an older one has had its time. In a flood, that queue gets longer than a node waits. So once
-//! it has lasted for a while, each new connection takes the place of the one that is least likely to be a node's.
+//! A new connection usually waits until an older one has had its time. Under a connection flood, that queue gets longer
+//! than a node waits. So once the port has been full for a while, each new connection evicts the one that is least
+//! likely to be a node's.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -23,10 +23,10 @@ use tonic::transport::server::Connected;
 
 use super::peer_addresses;
 
-/// Why a connection is rejected whose certificate is valid.
+/// The error for a peer whose certificate is valid, but names no node of the cluster.
 pub(super) const NOT_LISTED: &str = "its certificate names no host in cluster.nodes";
 
-/// The protocol in a TLS connection, as its handshake names it.
+/// The application protocol of a TLS connection between nodes, as negotiated by ALPN.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Protocol {
     Frames,
@@ -50,7 +50,7 @@ pub struct PeerTls {
     pub is_required: bool,
 }
 
-/// The ids that the node at the other end may have, by its certificate. Without TLS it may have any.
+/// The node ids that a peer may claim, according to its certificate. Without TLS it may claim any.
 #[derive(Clone, Default)]
 pub(super) struct SenderIds {
     ids: Option<Arc<[i32]>>,
@@ -81,7 +81,7 @@ impl SenderIds {
 pub(super) struct PeerStream {
     transport: PeerTransport,
     pub(super) sender: SenderIds,
-    /// The process that has accepted this node's handshake; 0 until then, and for release 0.5.
+    /// The incarnation id of the peer process that accepted this node's handshake; 0 until then, and for release 0.5.
     pub(super) incarnation: u64,
     state: Arc<ConnectionState>,
 }
@@ -146,7 +146,7 @@ impl PeerStream {
         presented.is_some_and(|presented| !nodes_named_by(presented, std::slice::from_ref(node)).is_empty())
     }
 
-    /// Returns the socket, and what encrypts for it, if anything does.
+    /// Returns the socket, and its TLS state if it has one.
     pub(super) fn into_parts(self) -> (TcpStream, Option<Box<ClientConnection>>) {
         match self.transport {
             PeerTransport::Plain(stream) => (stream, None),
@@ -238,7 +238,7 @@ async fn open_socket(address: SocketAddr, packets: Packets) -> io::Result<TcpStr
     Ok(socket)
 }
 
-/// Says what a failed handshake means.
+/// Explains a TLS handshake error in terms that an operator can act on.
 fn in_plain_words(error: io::Error) -> io::Error {
     use rustls::Error as TlsError;
     let reason = match error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) {

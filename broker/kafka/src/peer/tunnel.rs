@@ -18,7 +18,7 @@ use super::limits::{DELEGATED_BUFFER_BYTES, HTTP_CONNECT_TIME, TUNNEL_CHECK};
 use super::tls::PeerStream;
 use crate::server::delegated::{Delegate, Delegation};
 
-/// The part of a [`Hello`] that asks for a tunnel.
+/// The part of a [`Hello`] that asks for a tunnel: a connection on which one node acts for an HTTP caller at another.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct TunnelRequest {
     #[prost(string, tag = "1")]
@@ -56,7 +56,7 @@ impl PeerPort {
         self.delegate.get_or_init(|| delegate);
     }
 
-    /// Opens a connection on which another node serves a caller.
+    /// Opens a connection to another node, which serves it with the permissions of an HTTP caller.
     async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
@@ -173,7 +173,7 @@ impl Delegate {
         Ok(Box::new(near))
     }
 
-    /// Completes when a node is silent.
+    /// Completes when a node is considered unreachable, because nothing has been heard from it.
     async fn silent(&self, node_id: i32) {
         while self.shell.node.is_alive(node_id) {
             tokio::time::sleep(TUNNEL_CHECK).await;

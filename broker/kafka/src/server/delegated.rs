@@ -17,7 +17,7 @@ use super::connection;
 use super::listener::new_client;
 use super::transport::Transport;
 
-/// The caller that a connection acts for.
+/// The HTTP caller, or the node itself, whose permissions an internal connection uses.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Delegation {
     /// The caller's principal, such as `User:orders`.
@@ -28,7 +28,7 @@ pub struct Delegation {
 }
 
 impl Delegation {
-    /// The node itself, which may do everything.
+    /// Returns the identity of the node itself, which has all permissions.
     pub fn node() -> Self {
         Self {
             principal: NODE_PRINCIPAL.to_owned(),

@@ -62,7 +62,7 @@ impl SaslFailure {
     }
 }
 
-/// What the next message of the client has to be.
+/// The state of a SASL exchange: which message the client has to send next.
 pub(crate) enum SaslExchange {
     Plain,
     ScramFirst(ScramMechanism),
@@ -76,13 +76,13 @@ pub(crate) enum SaslExchange {
     RejectedToken,
 }
 
-/// What follows from a message of the client.
+/// The result of handling one SASL message of the client.
 pub(crate) enum SaslStep {
-    /// The client has to answer this.
+    /// A challenge to send to the client, and the state in which its answer is expected.
     Challenge(Vec<u8>, SaslExchange),
-    /// The login fails once the client has seen this.
+    /// The login fails after this message has been sent to the client.
     Rejected(Vec<u8>, SaslExchange, LoginError),
-    /// The client is this user, for some time if it has a token.
+    /// The client is authenticated as this user. With a token, the session has a limited lifetime.
     Done { message: Vec<u8>, user: String, proof: Proof, lifetime: Option<Duration> },
 }
 

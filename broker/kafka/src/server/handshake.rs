@@ -62,7 +62,7 @@ pub(super) enum HandshakeError {
     Failed(io::Error),
 }
 
-/// What a listener wants to see before the first request: TLS, a login, or both.
+/// The authentication that a listener requires before the first request: TLS, a SASL login, or both.
 pub struct Entrance {
     certificate: Option<Arc<Certificate>>,
     login: Option<LoginSettings>,
@@ -85,7 +85,7 @@ impl Entrance {
         }
     }
 
-    /// Whether the log has not had this reason for an address lately.
+    /// Whether this close reason has not been logged for the address recently.
     fn is_news(&self, address: IpAddr, reason: &impl Display) -> bool {
         let mut reported = self.reported.lock();
         if reported.len() >= REJECTIONS {
@@ -213,7 +213,7 @@ fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {
     session
 }
 
-/// Starts TLS. A client with a certificate is known afterwards.
+/// Runs the TLS handshake. A client that presents a certificate is authenticated afterwards.
 async fn start_tls(
     stream: ClientSocket,
     client: RemoteClient,
@@ -244,7 +244,7 @@ pub(super) fn failed(error: io::Error) -> HandshakeError {
     }
 }
 
-/// A connection whose client is not known yet.
+/// A connection whose client is not authenticated yet.
 struct Unfinished<'a> {
     entrance: &'a Entrance,
     address: IpAddr,

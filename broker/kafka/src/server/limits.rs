@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Requests of one connection that may be pending. Further requests wait until one is answered. librdkafka sends one
 /// batch in a request, and needs this many to fill the next flush of a slow disk during the current one.
 pub(super) const PENDING_REQUESTS: usize = 384;
-/// Finished response bytes of one connection. While more are unsent, its next request waits.
+/// Maximum unsent response bytes of one connection. Above it, the connection's next request waits (backpressure).
 pub(super) const UNSENT_RESPONSE_BYTES: usize = 1 << 20;
 /// The size of the read buffer for a connection that fills a read of `READ_BYTES`. Batches of one read share a write.
 pub(super) const WIDE_READ_BYTES: usize = 256 * 1024;
@@ -40,7 +40,7 @@ pub(super) const HANDSHAKE_BYTES: usize = 64 * 1024;
 pub(super) const LOGIN_REQUEST_BYTES: usize = 16 * 1024;
 /// How many requests a client may send before it has logged in: twice the longest login.
 pub(super) const LOGIN_REQUESTS: usize = 12;
-/// Largest login request with a token, which is longer than a password: the largest token plus room for the rest.
+/// Largest login request with a token, which is longer than a password: the largest token plus space for the rest.
 pub(super) const TOKEN_REQUEST_BYTES: usize = highwater_keystore::tokens::TOKEN_BYTES + LOGIN_REQUEST_BYTES;
 /// A login request with a token counts as large above this size.
 pub(super) const LARGE_TOKEN_BYTES: usize = 64 * 1024;
@@ -68,7 +68,7 @@ pub(super) const LISTEN_BACKLOG: u32 = 1024;
 pub const STOP_GRACE: Duration = Duration::from_secs(5);
 /// Number of consecutive leader and coordinator lookups that an isolated node answers before it closes the connection.
 pub(super) const ISOLATED_LOOKUPS: u32 = 4;
-/// How long the greeting of a rejected client is read, so that its connection is not reset.
+/// How long the first bytes of a rejected client are read and discarded, so that closing causes no TCP reset.
 pub(super) const CLOSE_TIME: Duration = Duration::from_secs(1);
 /// How long a connection may wait for its PROXY header while new ones need its slot.
 pub(super) const PROXY_GRACE: Duration = Duration::from_secs(1);

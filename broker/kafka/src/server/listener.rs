@@ -71,7 +71,7 @@ pub async fn accept(
     }
 }
 
-/// A connection that no limit has counted yet.
+/// An accepted connection that is not counted against the connection limits yet.
 struct NewConnection {
     stream: TcpStream,
     address: SocketAddr,
@@ -161,7 +161,7 @@ fn admit(
     Ok((admission, time_to_wait(shell, address.ip())?))
 }
 
-/// Returns a reserved slot and the start of the first request, if that request comes from the command line.
+/// Admits a connection beyond the limits if it comes from the command line. Returns its slot and the bytes read so far.
 async fn admit_operator(shell: &Shell, stream: &mut Transport) -> Option<(ConnectionSlot, BytesMut)> {
     let first_bytes = operator::identify(stream).await?;
     let claim = shell.budget.claim_for_operator()?;

@@ -44,17 +44,17 @@ pub(super) struct StartedLogin {
     renews: Option<String>,
 }
 
-/// What follows from a request.
+/// The result of handling one request during a SASL login.
 pub(super) enum Reply {
     /// The client has to send another request. There is no login in progress before it has chosen a mechanism.
     Next(Response, Option<StartedLogin>),
-    /// The client is known.
+    /// The login has succeeded: the response to send, and the client's session.
     Done(Response, Session),
 }
 
 /// A login that failed.
 pub(super) struct FailedLogin {
-    /// The answer, before the connection is closed.
+    /// The response to send before the connection is closed.
     pub(super) response: Response,
     user: Option<String>,
     mechanism: Option<SaslMechanism>,
@@ -120,7 +120,7 @@ impl From<DecodeError> for FailedLogin {
     }
 }
 
-/// Answers a client's requests until it is known.
+/// Answers a client's requests until it is authenticated.
 pub(super) async fn log_in(
     stream: &mut Transport,
     shell: &Arc<Shell>,
@@ -240,7 +240,7 @@ async fn read_frame(
 }
 
 impl StartedLogin {
-    /// Handles SaslHandshake of a client that is known already (KIP-368).
+    /// Handles SaslHandshake of an authenticated client that re-authenticates (KIP-368).
     pub(super) fn again(
         settings: &LoginSettings,
         before: Option<&Login>,

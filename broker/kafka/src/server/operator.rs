@@ -48,7 +48,7 @@ pub(super) async fn identify(stream: &mut Transport) -> Option<BytesMut> {
     is_command_line.then_some(start)
 }
 
-/// Returns a client id as the header of a request has it.
+/// Returns a client id encoded as in a request header.
 fn encoded(client_id: &str) -> Vec<u8> {
     let length = i16::try_from(client_id.len()).expect("the id is short");
     [&length.to_be_bytes(), client_id.as_bytes()].concat()

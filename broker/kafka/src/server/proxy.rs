@@ -15,14 +15,14 @@ use super::limits::{FIRST_BYTE_TIME, PROXY_HEADER_BYTES};
 pub const START_BYTES: usize = 6;
 const TEXT_START: &[u8; START_BYTES] = b"PROXY ";
 const BINARY_START: &[u8; START_BYTES] = b"\r\n\r\n\0\r";
-/// The whole signature of version 2, and the command LOCAL.
+/// The signature of a PROXY protocol version 2 header, followed by the command LOCAL.
 const BINARY_LOCAL: &[u8] = b"\r\n\r\n\0\r\nQUIT\n\x20";
-/// The longest header of version 1.
+/// Maximum length of a PROXY protocol version 1 header.
 const TEXT_BYTES: usize = 107;
-/// What comes before the length in version 2.
+/// Number of bytes before the length field in a PROXY protocol version 2 header.
 const BYTES_BEFORE_LENGTH: usize = 14;
 
-/// Why a connection is closed at its header.
+/// Why a connection's PROXY protocol header is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum ProxyError {
     #[error(
@@ -43,7 +43,7 @@ pub enum ProxyError {
     Closed(#[from] io::Error),
 }
 
-/// Whether the first bytes of a connection are those of a header.
+/// Whether the first bytes of a connection begin a PROXY protocol header.
 pub fn is_header(bytes: &[u8]) -> bool {
     bytes.starts_with(TEXT_START) || bytes.starts_with(BINARY_START)
 }

@@ -10,12 +10,12 @@ use subtle::ConstantTimeEq;
 
 use super::exchange::LoginError;
 
-/// The first message of a client.
+/// The client-first message of a SCRAM login.
 #[derive(Debug)]
 pub(crate) struct ClientFirst<'a> {
     /// The GS2 header, which says that the client uses no channel binding. Its last message repeats this.
     header: &'a str,
-    /// The message without the header.
+    /// The SCRAM client-first message without its GS2 header.
     bare: &'a str,
     pub(crate) user: String,
     nonce: &'a str,
@@ -29,7 +29,7 @@ pub(crate) struct Challenge {
     nonce: String,
     /// The length of the client's part of the nonce.
     client_nonce_length: usize,
-    /// The first messages of both sides, which both sign.
+    /// The SCRAM client-first and server-first messages, which are part of what both sides sign.
     signed: String,
     /// The length of the client's first message within `signed`.
     client_length: usize,

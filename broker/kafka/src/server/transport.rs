@@ -27,7 +27,7 @@ pub(crate) enum Transport {
 /// A connection after its handshake.
 pub(crate) struct TlsTransport {
     stream: TlsStream<BoundedStream>,
-    /// The last read may have left decrypted bytes behind, of which the socket knows nothing.
+    /// Whether the last read may have left decrypted bytes in the TLS buffer, which socket readiness does not show.
     may_have_more: bool,
 }
 

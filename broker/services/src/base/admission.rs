@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use super::notifiers::Notifiers;
 use super::workers::Workers;
 
-/// Decides which producers may append.
+/// Backpressure for producers: limits the bytes that may wait for the next flush.
 pub struct Admission {
     node: Arc<Node>,
     notifiers: Arc<Notifiers>,
@@ -93,7 +93,7 @@ impl Admission {
         }
     }
 
-    /// Lets producers fill the next flush. Call it when a flush begins.
+    /// Admits producers for the next flush. Call it when a flush begins.
     pub fn begin_round(&self) {
         let store = self.node.store();
         let producers = self.producers.swap(0, Ordering::Relaxed);

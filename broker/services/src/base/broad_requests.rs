@@ -15,7 +15,7 @@ use super::budget::Budget;
 use super::limits::BROAD_RESPONSE_BYTES;
 use super::sharing::{Hold, Party, Permit, Pool};
 
-/// A request for this many topics, groups or resources is broad.
+/// A request for about this many topics, groups or resources, or more, is queued and run outside the socket threads.
 pub const BROAD: usize = 200;
 
 /// What requests must have in common to share a response.
@@ -32,7 +32,7 @@ pub struct SharedRequest {
     pub viewer: Option<Viewer>,
 }
 
-/// The queue of broad requests.
+/// The queue of requests for hundreds of topics, groups or resources, which run one at a time.
 pub struct BroadRequests {
     thread: Arc<Pool>,
     /// Lets one request at a time collect this node's groups or transactions. That waits for replicas, so it does not

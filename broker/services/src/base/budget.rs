@@ -109,7 +109,7 @@ struct SocketUsage {
     http_claims: usize,
     /// Operator connections that were admitted beyond the limits. No other count in this struct includes them.
     operator_claims: usize,
-    /// The claims that count towards `max.connections`, in total and by address.
+    /// The connections that count towards `max.connections`, in total and by address.
     connections: usize,
     per_address: BTreeMap<IpAddr, usize>,
 }
@@ -152,7 +152,7 @@ impl Budget {
         })
     }
 
-    /// From now on, the node closes segment files when clients need their descriptors.
+    /// Links the budget to the node, which from then on closes segment files when clients need their file descriptors.
     pub fn share_with(&self, node: &Arc<Node>) {
         self.node.get_or_init(|| Arc::downgrade(node));
     }
@@ -372,7 +372,7 @@ impl Drop for Socket {
     }
 }
 
-/// Counts a connection that works for a client, until it is dropped.
+/// Counts a client's connection or HTTP request against the connection limits, until it is dropped.
 pub struct Claim {
     budget: Arc<Budget>,
     holder: Holder,

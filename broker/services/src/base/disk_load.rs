@@ -37,7 +37,7 @@ impl DiskLoad {
         self.0.lock().iter().filter(|sample| sample.is_behind).count() as f64 / SAMPLES as f64
     }
 
-    /// Returns a warning for `cluster health` while the disk is the limit.
+    /// Returns a warning for `cluster health` while the disk is the bottleneck.
     pub fn warning(&self) -> Option<String> {
         if self.saturation() < LIMIT_SHARE {
             return None;

@@ -7,7 +7,7 @@ use highwater_node::FetchWaiter;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// Fetches woken at a time.
+/// Number of waiting fetches that are woken in one step.
 const BATCH: usize = 64;
 
 /// Queue of fetches to wake.

@@ -7,7 +7,7 @@ use highwater_node::Urgency;
 use highwater_storage::policy::GrowthWait;
 use parking_lot::{Condvar, Mutex};
 
-/// How long entries that can wait are gathered while the node is busy.
+/// How long a busy node delays the flush of non-urgent log entries, to batch them.
 const GATHER_TIME: Duration = Duration::from_millis(4);
 /// Above this many writes in [`BUSY_WINDOW`], a node counts as busy and batches the flushes that can wait.
 const BUSY_WRITES: usize = 100;
@@ -55,7 +55,7 @@ impl FlushNotifier {
     }
 }
 
-/// Decides when entries that can wait are flushed next.
+/// Decides when non-urgent log entries are flushed next.
 pub struct FlushPacer {
     /// Kafka's `group.coordinator.append.linger.ms`. `None` adapts to the load.
     linger: Option<Duration>,

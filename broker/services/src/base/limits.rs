@@ -18,7 +18,7 @@ pub const READ_BYTES: usize = 64 * 1024;
 pub(crate) const WIDE_READERS: usize = 32;
 /// A connection whose requests are smaller than this keeps no buffer.
 pub const SMALL_BYTES: usize = 4 * 1024;
-/// Response bytes that a connection writes before other tasks get a turn.
+/// How many response bytes a connection writes before it yields to other tasks.
 pub const WRITE_YIELD_BYTES: usize = 256 * 1024;
 /// A connection is closed when the client reads none of its response for this long.
 pub const WRITE_STALL: Duration = Duration::from_secs(30);
@@ -52,11 +52,11 @@ pub(crate) const SOCKET_BYTES: usize = 3072;
 pub(crate) const SOCKET_BUDGET_PART: usize = 4;
 /// After this time with little traffic, a socket buffer counts as idle.
 pub(crate) const IDLE_SOCKET_BUFFER: Duration = Duration::from_secs(2);
-/// The pause after a check of all sockets is this many times as long as the check.
+/// After a check of all sockets' buffers, the next one waits this many times as long as the check took.
 pub(crate) const SOCKET_SWEEP_PAUSE: u32 = 200;
 /// The longest pause between two checks of all sockets. A check also takes long if a CPU quota interrupts it.
 pub(crate) const MAX_SOCKET_SWEEP_PAUSE: Duration = Duration::from_secs(5);
-/// Connections beyond the limits for the command line and the console.
+/// Number of extra connections, beyond the limits, that are reserved for the command line and the console.
 pub(crate) const OPERATOR_CONNECTIONS: usize = 32;
 /// Memory for decompressing and compressing batches.
 pub(crate) const HEAVY_BYTES: usize = 256 << 20;
@@ -70,7 +70,7 @@ pub const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
 pub const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// Number of client software names that metrics distinguish.
 pub(crate) const CLIENT_SOFTWARES: usize = 64;
-/// HTTP requests in progress, with their connections to other nodes, and HTTP connections without a request.
+/// Maximum number of HTTP requests in progress, including their connections to other nodes and idle HTTP connections.
 pub(crate) const HTTP_REQUESTS: usize = 10_000;
 pub(crate) const IDLE_HTTP_CONNECTIONS: usize = 2048;
 /// How often a new connection that waits for a slot checks whether another has become closable.
@@ -85,7 +85,7 @@ pub(crate) const RECLAIM_WAIT: Duration = Duration::from_secs(2);
 pub(crate) const RESPONSE_BYTES: usize = 128 << 20;
 /// The memory that a request for many topics, groups or settings reserves before it knows the size of its response.
 pub(crate) const BROAD_RESPONSE_BYTES: usize = 256 << 10;
-/// Requests of subscriptions that a node has in flight.
+/// Maximum number of push subscription requests that a node has in flight.
 pub(crate) const PUSH_REQUESTS: usize = 1000;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");

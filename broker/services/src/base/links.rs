@@ -145,7 +145,8 @@ impl Links {
         self.0.write().remove(&node_id);
     }
 
-    /// Whether the connections to a node take their frames from this queue. A node that is added again has a new one.
+    /// Whether the connections to a node take their frames from this queue. A node that is removed and added again gets
+    /// a new queue.
     pub fn uses(&self, node_id: i32, queue: &Arc<PeerQueue>) -> bool {
         self.0.read().get(&node_id).into_iter().flatten().any(|link| Arc::ptr_eq(&link.queue, queue))
     }

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 /// What a client may use at once after a pause, in seconds of its rate. Kafka averages over eleven windows of a second.
 pub const BURST: Duration = Duration::from_secs(10);
-/// Number of meters at which idle ones are removed for the first time.
+/// Number of quota meters at which idle ones are removed for the first time.
 const METERS: usize = 1024;
 /// Upper limit of the time for which a client has to wait after exceeding a quota, in seconds.
 const LONGEST_DEBT: f64 = 1e9;

@@ -11,7 +11,7 @@ use rustix::process::umask;
 
 /// The bits of a mode that apply to everybody but the owner and the group.
 const OF_OTHERS: u32 = 0o007;
-/// Directories without which the other accounts could not work.
+/// System directories that other accounts need, and that are therefore never made private.
 const SHARED: [&str; 4] = ["/", "/tmp", "/var/tmp", "/dev/shm"];
 
 /// Makes the process create all files without permissions for others. Call it before another thread creates files.

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::time::Duration;
 
-/// Measures on the thread that has started it. Each reading costs three system calls.
+/// Measures the processor time of the thread that started it. Each reading costs three system calls.
 #[derive(Clone, Copy)]
 pub struct ProcessorStopwatch(Option<Duration>);
 

@@ -20,7 +20,7 @@ const METRICS: [(&str, &str); 4] = [
 /// A topic's counters of bytes and records, for produced and for consumed data.
 type TrafficCounters = [[AtomicU64; 2]; 2];
 
-/// Which way records go.
+/// The direction of record traffic: produced or fetched.
 #[derive(Clone, Copy)]
 pub enum Direction {
     In,

@@ -20,7 +20,7 @@ thread_local! {
     static STOPWATCH: Cell<Option<(ProcessorStopwatch, Duration)>> = const { Cell::new(None) };
 }
 
-/// The async threads of a node, as its store sees them.
+/// The node's async worker threads, as the storage layer uses them for work that may block.
 #[derive(Debug)]
 pub struct Workers {
     pub runtime: Handle,
@@ -49,7 +49,7 @@ impl Workers {
         (self.count / 2).clamp(1, MAX_PARALLELISM)
     }
 
-    /// Wakes an idle worker if another one may be blocked. Otherwise none of them might look at the sockets.
+    /// Wakes an idle worker thread if another one may be blocked. Otherwise no thread might poll the sockets.
     pub fn wake_if_blocked(&self) {
         if self.writers.load(Ordering::Relaxed) > 0 {
             self.runtime.spawn(async {});

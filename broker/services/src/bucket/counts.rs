@@ -24,7 +24,7 @@ pub(super) enum Operation {
 const OPERATIONS: [&str; 9] = ["get", "put", "begin", "part", "complete", "abort", "copy", "list", "delete"];
 const KINDS: [&str; 4] = ["not_found", "damaged", "denied", "failed"];
 
-/// What a node has asked of all its buckets since its start.
+/// Counts of the node's object storage requests since its start.
 #[derive(Default)]
 pub(super) struct Counts {
     requests: [AtomicU64; OPERATIONS.len()],

@@ -21,7 +21,7 @@ use crate::config::has_data;
 #[derive(Clone)]
 pub(super) struct Folder {
     objects: Arc<ObjectFolder>,
-    /// Logs that other accounts can read the folder.
+    /// Ensures that the warning about a folder that other accounts can read is logged only once.
     warning: Arc<Once>,
 }
 

@@ -13,5 +13,5 @@ pub(super) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
 /// The first and the longest pause between two tests of a bucket that fails.
 pub(super) const BUCKET_TEST_BACKOFF: Backoff =
     Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(60) };
-/// How soon a node notices new settings of the bucket.
+/// How often a node checks for changed bucket settings.
 pub(super) const BUCKET_SETTINGS_CHECK: Duration = Duration::from_secs(1);

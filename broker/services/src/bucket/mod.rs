@@ -38,7 +38,7 @@ use self::server::ServerBucket;
 use self::store::Store;
 use crate::base::page::Page;
 
-/// The bucket that the settings name now.
+/// The node's object storage bucket, which follows changes of the settings.
 pub struct Buckets {
     node: Arc<Node>,
     proxy: Proxy,
@@ -58,7 +58,7 @@ pub struct Choice {
 
 #[derive(Default)]
 struct BucketsState {
-    /// The image whose settings these are.
+    /// The metadata image that the bucket's settings were read from.
     image: Weak<Image>,
     choice: Choice,
     probe: Option<Arc<Probe>>,
@@ -71,22 +71,22 @@ impl Buckets {
         Arc::new(Self { node, proxy, shared: OnceLock::new(), state: Mutex::default(), counts: Arc::default() })
     }
 
-    /// Returns the bucket, also while its test fails.
+    /// Returns the configured bucket, even while its access test fails.
     pub fn current(&self) -> Option<Arc<dyn Bucket>> {
         Some(Arc::clone(&self.state().probe.as_ref()?.bucket) as Arc<dyn Bucket>)
     }
 
-    /// Returns why there is no bucket though one is set, or why its last test failed.
+    /// Returns why a configured bucket could not be opened, or why its last access test failed.
     pub fn problem(&self) -> Option<String> {
         self.state().tested.clone()?.err()
     }
 
-    /// Whether the bucket has passed its last test.
+    /// Whether the bucket has passed its last access test.
     pub fn has_passed(&self) -> bool {
         self.state().tested == Some(Ok(()))
     }
 
-    /// Returns the settings in force.
+    /// Returns the bucket settings that are in force.
     pub fn choice(&self) -> Choice {
         self.state().choice.clone()
     }
@@ -163,13 +163,13 @@ impl Buckets {
         self.counts.write(page);
     }
 
-    /// Returns the test of the current bucket, if that is the chosen one.
+    /// Returns the current bucket with its access test, if it has the given settings.
     fn current_probe(&self, choice: &Choice) -> Option<Arc<Probe>> {
         let state = self.state();
         if state.choice == *choice { state.probe.clone() } else { None }
     }
 
-    /// Returns the state for the newest image.
+    /// Returns the bucket state for the settings in the newest metadata image.
     fn state(&self) -> parking_lot::MutexGuard<'_, BucketsState> {
         let mut state = self.state.lock();
         let image = self.node.image();

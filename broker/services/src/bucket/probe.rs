@@ -12,10 +12,10 @@ use crate::base::random;
 
 const CONTENT: &[u8] = b"A node has tested this bucket. This object may be deleted.";
 
-/// A bucket with its test. All tests of it use one object, so that failed ones leave at most one behind.
+/// A bucket with its access test. All tests write the same object, so failed ones leave at most one behind.
 pub(super) struct Probe {
     pub(super) bucket: Arc<OpenBucket>,
-    /// The object's name. It is locked during a test.
+    /// The name of the test object. The lock is held during a test.
     name: Mutex<String>,
 }
 

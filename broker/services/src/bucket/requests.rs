@@ -46,7 +46,7 @@ impl Drop for Shared {
     }
 }
 
-/// A store as a [`Bucket`].
+/// Adapts an async object store to the [`Bucket`] trait.
 #[derive(Clone)]
 pub(super) struct OpenBucket {
     url: Arc<str>,
@@ -65,7 +65,7 @@ impl OpenBucket {
         Self { is_paced: false, ..self.clone() }
     }
 
-    /// Starts a request. `key` is for its error.
+    /// Starts a request to the bucket. `key` is only used in its error message.
     fn start<T: Send + 'static>(
         &self,
         operation: Operation,

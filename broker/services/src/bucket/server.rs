@@ -17,7 +17,7 @@ use object_store::MultipartUpload;
 
 use super::store::{Parts, Result, Store};
 
-/// The objects on a server.
+/// A bucket on an object storage server, as opposed to a local folder.
 pub(super) struct ServerBucket(Arc<Objects>);
 
 impl ServerBucket {

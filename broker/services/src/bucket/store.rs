@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 
-/// The text of an error is only the cause. The caller adds what it was doing.
+/// The result of a bucket request. An error's text has only the cause; the caller adds what it was doing.
 pub(super) type Result<T> = std::result::Result<T, BucketError>;
 
 /// The requests of a [`Bucket`](highwater_node::bucket::Bucket), as futures that need a runtime.

@@ -1,4 +1,4 @@
-//! Both stores keep the duties of a bucket, and each names the causes of its failures.
+//! Tests that S3 and a folder both behave as a bucket must, and that each names the causes of its failures.
 
 use std::fs;
 use std::path::Path;

@@ -9,19 +9,19 @@ use super::keys::{AUDIT_EVENTS, AUDIT_TO};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct AuditSettings {
     pub(crate) to: AuditOutput,
-    /// Whether successful logins are events, too.
+    /// Whether successful logins are written to the audit log, too.
     pub has_logins: bool,
-    /// Whether each use of a topic is an event.
+    /// Whether each access to a topic is written to the audit log.
     pub(crate) has_access: bool,
 }
 
 /// Where the audit log goes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) enum AuditOutput {
-    /// To the node's log.
+    /// Audit events are written to the node's log.
     #[default]
     Log,
-    /// To the end of a file.
+    /// Audit events are appended to this file.
     File(PathBuf),
 }
 

@@ -7,7 +7,7 @@ use highwater_core::config::declared::tiering::{
 
 use super::{Config, ConfigError, RawConfig};
 
-/// Rejects values that can never work.
+/// Rejects bucket settings that can never work.
 pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
     let bucket = REMOTE_BUCKET.get(&given.kafka);
     if let Some(url) = &bucket {
@@ -29,8 +29,8 @@ pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
 }
 
 impl Config {
-    /// Gives a node for trials the folder `bucket` as its bucket, unless it has the setting. The nodes of a cluster
-    /// share one beside their directories.
+    /// Gives a development node the local folder `bucket` as its bucket, unless one is configured. The nodes of a
+    /// cluster share one beside their directories.
     pub fn use_own_bucket(&mut self, is_shared: bool) {
         let Ok(dir) = std::path::absolute(&self.dir) else { return };
         let parent = if is_shared { dir.parent().unwrap_or(&dir) } else { &dir };

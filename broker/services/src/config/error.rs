@@ -12,7 +12,7 @@ pub enum ConfigError {
     Unreadable {
         /// The file's path.
         path: PathBuf,
-        /// The cause.
+        /// The I/O error from reading the file.
         source: std::io::Error,
     },
     /// A file is not valid TOML.
@@ -20,7 +20,7 @@ pub enum ConfigError {
     NotToml {
         /// The file's path.
         path: PathBuf,
-        /// The cause.
+        /// The TOML parser's error message.
         reason: String,
     },
     /// An unknown key.

@@ -11,15 +11,15 @@ use super::ConfigError;
 pub struct FirstTopic {
     /// The topic's name.
     pub name: String,
-    /// -1 for the broker's `num.partitions`.
+    /// The number of partitions; -1 for the broker's `num.partitions`.
     pub partitions: i32,
-    /// -1 for the broker's `default.replication.factor`.
+    /// The replication factor; -1 for the broker's `default.replication.factor`.
     pub replicas: i16,
     /// `cleanup.policy`, if it is not the broker's.
     pub cleanup_policy: Option<CleanupPolicy>,
 }
 
-/// Parses the list. Kafka's images allow line breaks as well as commas.
+/// Parses a list of topics to create at startup. Line breaks separate them as well as commas, as in Kafka's images.
 pub(super) fn parse_first_topics(list: &str) -> Result<Vec<FirstTopic>, ConfigError> {
     let topics = list.split([',', '\n']).map(str::trim).filter(|topic| !topic.is_empty());
     topics.map(|topic| parse_first_topic(topic).map_err(|reason| invalid_topic(topic, &reason))).collect()

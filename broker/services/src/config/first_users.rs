@@ -57,7 +57,7 @@ impl RawConfig {
         Ok((admin, users))
     }
 
-    /// Returns the password that one of our own keys gives. A file wins over a value.
+    /// Returns the password that a Highwater setting provides. A password file takes precedence over a value.
     fn own_secret(&self, key: &str) -> Result<Option<Password>, ConfigError> {
         match self.secret_files.get(key) {
             Some(file) => read_secret(file).map(Some),

@@ -7,7 +7,7 @@ use highwater_core::config::declared::broker::MAX_CONNECTIONS_PER_IP_OVERRIDES;
 use super::RawConfig;
 
 impl RawConfig {
-    /// Removes the hosts that have no address, and returns their names.
+    /// Removes the hosts that do not resolve from the per-host connection limits, and returns their names.
     pub(super) fn resolve_limited_hosts(&mut self) -> Vec<String> {
         let Some(list) = self.kafka.get_mut(MAX_CONNECTIONS_PER_IP_OVERRIDES.name()) else { return Vec::new() };
         let mut items: Vec<String> = Vec::new();

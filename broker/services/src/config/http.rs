@@ -11,7 +11,7 @@ pub struct HttpSettings {
     pub trusts_local: bool,
     /// Whether `/metrics` is only for callers with DESCRIBE on the cluster.
     pub has_closed_metrics: bool,
-    /// Further names of this node, in lower case, or `*`.
+    /// Additional host names of this node that HTTP requests may use, in lower case, or `*`.
     hosts: Vec<String>,
     /// Origins of other sites whose pages may send requests, in lower case, or `*`.
     origins: Vec<String>,
@@ -83,7 +83,7 @@ impl KafkaListener {
 }
 
 impl Config {
-    /// Whether a listener serves only clients that say who they are. The HTTP port then does the same.
+    /// Whether a Kafka listener requires authentication. The HTTP port then requires it too.
     pub fn identifies_clients(&self) -> bool {
         self.listeners.iter().any(|listener| listener.login.is_some() || listener.needs_certificate())
     }

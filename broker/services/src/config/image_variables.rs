@@ -17,7 +17,7 @@ const STORE_TYPE: &str = "KAFKA_TLS_TYPE";
 const TRUST_STORE: &str = "KAFKA_TLS_TRUSTSTORE_FILE";
 const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
 
-/// Bitnami's variables, which stand for no single setting.
+/// The environment variables of Bitnami's image that do not map to a single Kafka setting.
 pub(super) const OF_BITNAMI: &[&str] =
     &[USERS, PASSWORDS, BROKER_USER, BROKER_PASSWORD, STORE_PASSWORD, STORE_TYPE, TRUST_STORE, CLIENT_AUTH];
 
@@ -78,7 +78,7 @@ fn certificate_file(name: &str) -> PathBuf {
 }
 
 impl RawConfig {
-    /// Takes Bitnami's variables. Settings win over them.
+    /// Applies the environment variables of Bitnami's image. Explicit settings take precedence.
     pub(super) fn take_bitnamis(&mut self, variables: &[(String, String)]) {
         for name in [USERS, PASSWORDS, BROKER_USER, BROKER_PASSWORD] {
             if let Some(value) = value_of(variables, name) {

@@ -5,13 +5,13 @@
 
 use std::fmt::Write;
 
-/// The deepest nesting of groups, and of brackets.
+/// Maximum nesting depth of groups, and of character classes, in a Java regular expression.
 const MAX_DEPTH: usize = 32;
 const WORD: &str = "0-9A-Za-z_";
 const SPACE: &str = r"\x20\t-\r";
 const LINE_ENDS: &str = r"\n\r\x{85}\x{2028}\x{2029}";
 
-/// Returns the translation, or what cannot be translated.
+/// Translates a Java regular expression into the syntax of `fancy-regex`. The error names what cannot be translated.
 pub(super) fn translate(pattern: &str) -> Result<String, String> {
     let pattern = without_quotations(pattern);
     let mut translation =
@@ -24,13 +24,13 @@ pub(super) fn translate(pattern: &str) -> Result<String, String> {
 
 #[derive(Clone, Copy, Default)]
 struct Flags {
-    /// `(?i)`
+    /// Whether the flag `(?i)`, for case-insensitive matching, is set.
     ignores_case: bool,
-    /// `(?s)`
+    /// Whether the flag `(?s)` is set, with which `.` also matches line breaks.
     dot_matches_all: bool,
 }
 
-/// What a backslash and the signs after it stand for.
+/// The meaning of a backslash escape in a Java regular expression.
 enum Escape {
     Character(char),
     /// A character class, translated with its own brackets.
@@ -41,7 +41,7 @@ struct Translation<'a> {
     rest: &'a str,
     done: String,
     flags: Flags,
-    /// The flags outside of each open group.
+    /// The regex flags to restore at the end of each open group.
     outer: Vec<Flags>,
 }
 
@@ -130,7 +130,7 @@ impl<'a> Translation<'a> {
         Ok(format!("{{{counts}}}"))
     }
 
-    /// Translates what follows a backslash, if that has a meaning only outside of brackets.
+    /// Translates a backslash escape that is valid only outside a character class: an anchor or a backreference.
     fn position_or_reference(&mut self) -> Result<Option<String>, String> {
         let boundary = format!("(?<=[{WORD}])(?![{WORD}])|(?<![{WORD}])(?=[{WORD}])");
         let before = self.rest;
@@ -182,7 +182,7 @@ impl<'a> Translation<'a> {
         })
     }
 
-    /// Returns the members of `\p{NAME}`.
+    /// Returns the members of the character class `\p{NAME}`.
     fn property(&mut self) -> Result<String, String> {
         let name = if self.skip("{") { self.until('}')?.to_owned() } else { self.take().into_iter().collect() };
         Ok(match name.strip_prefix("Is").unwrap_or(&name) {
@@ -205,7 +205,7 @@ impl<'a> Translation<'a> {
         })
     }
 
-    /// Translates what follows `[`.
+    /// Translates a character class, starting after its `[`.
     fn class(&mut self, depth: usize) -> Result<String, String> {
         if depth > MAX_DEPTH {
             return Err(format!("brackets are nested more than {MAX_DEPTH} deep"));
@@ -263,7 +263,7 @@ fn dead_letter_of(digits: &str) -> Result<char, String> {
     character.ok_or_else(|| format!("{digits} is not the hexadecimal number of a character"))
 }
 
-/// Replaces `\Q…\E` by the numbers of the characters in it.
+/// Replaces each `\Q…\E` quotation in a Java regular expression by numeric escapes of its characters.
 fn without_quotations(pattern: &str) -> String {
     let mut plain = String::new();
     let mut signs = pattern.chars();

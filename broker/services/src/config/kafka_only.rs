@@ -52,9 +52,9 @@ const CLUSTER_SETTINGS: &[&str] = &[
 pub struct KafkaOnlySettings {
     /// Whether the node was given any configuration written for Apache Kafka.
     pub is_present: bool,
-    /// Settings that show a cluster of several brokers, as written.
+    /// The settings, as written, which indicate that the configuration is meant for a cluster of several brokers.
     pub cluster_signs: Vec<String>,
-    /// Names that have no effect without a JVM and a format step.
+    /// Names of settings that have no effect, because Highwater has no JVM and no storage format step.
     without_effect: BTreeSet<String>,
     /// Names of settings that do not exist.
     unknown: BTreeSet<String>,
@@ -64,7 +64,7 @@ pub struct KafkaOnlySettings {
     pub(super) login_file: Option<PathBuf>,
     /// `advertised.host.name` of Kafka 2 and older.
     advertised_host: Option<String>,
-    /// `advertised.port`.
+    /// The value of `advertised.port`, a setting of Kafka 2 and older.
     advertised_port: Option<String>,
 }
 
@@ -102,7 +102,7 @@ impl KafkaOnlySettings {
         None
     }
 
-    /// Logs names that have no effect.
+    /// Logs the names of the Kafka settings that have no effect in Highwater.
     pub fn log(&self) {
         let joined = |names: &BTreeSet<String>| names.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
         if !self.without_effect.is_empty() {

@@ -62,7 +62,7 @@ struct ListenerAddress {
 }
 
 impl ListenerAddress {
-    /// The listener that our own keys define. It has TLS and logins if there is a `tls.dir`.
+    /// Returns the listener that Highwater's own settings define. It has TLS and logins if `tls.dir` is set.
     fn of_node(given: &RawConfig, host: String, port: u16) -> Self {
         let is_tls = TLS_DIR.is_set(&given.own);
         let name = if is_tls { SASL_SSL } else { PLAINTEXT };
@@ -243,7 +243,8 @@ fn check_external(host: &str, port: u16, bound: &[ListenerAddress]) -> Result<()
     Ok(())
 }
 
-/// Returns the other name of the listener that our own keys define. In a cluster that is changing over to `tls.dir`, nodes have either.
+/// Returns the alternative name of the listener that Highwater's own settings define. In a cluster that is switching to
+/// `tls.dir`, a node may use either name.
 pub fn other_name(listener: &str) -> Option<&'static str> {
     match listener {
         PLAINTEXT => Some(SASL_SSL),

@@ -103,7 +103,7 @@ pub struct Config {
     pub unresolved_passwords: Vec<String>,
     /// Topics to create if they do not exist.
     pub first_topics: Vec<FirstTopic>,
-    /// Settings that only Apache Kafka knows.
+    /// Settings in the configuration that only Apache Kafka knows.
     pub foreign: KafkaOnlySettings,
     /// Listeners for clients. There is at least one.
     pub listeners: Vec<KafkaListener>,
@@ -112,9 +112,9 @@ pub struct Config {
     /// The proxy for requests to the identity provider and the bucket.
     pub https_proxy: highwater_http::Proxy,
     pub sso: Option<SsoSettings>,
-    /// Who may do what.
+    /// The authorization settings that all listeners share.
     pub security: SecuritySettings,
-    /// The audit log.
+    /// Settings of the audit log.
     pub audit: AuditSettings,
     /// HOST:PORT for HTTP. Port 0 picks a free port.
     pub http: String,
@@ -124,7 +124,7 @@ pub struct Config {
     pub http_access: HttpSettings,
     /// Where subscriptions may send records.
     pub push: PushSettings,
-    /// What mirrors may copy from.
+    /// The hosts that mirrors may copy from.
     pub mirror_sources: Vec<Destination>,
     /// The mirror sources that may receive IAM tokens.
     pub iam_hosts: Vec<Destination>,
@@ -136,31 +136,32 @@ pub struct Config {
     pub log_level: String,
     /// Kafka's settings, by name.
     pub kafka_settings: Settings,
-    /// `connections.max.idle.ms`
+    /// Time after which an idle connection is closed (`connections.max.idle.ms`).
     pub max_idle: Duration,
-    /// `socket.request.max.bytes`
+    /// Maximum size of a request (`socket.request.max.bytes`).
     pub max_request_bytes: usize,
-    /// `queued.max.request.bytes`; up to 256 MiB if that is -1.
+    /// Memory for requests in progress (`queued.max.request.bytes`); up to 256 MiB if that is -1.
     pub request_memory_bytes: Option<usize>,
-    /// `fetch.max.bytes`
+    /// Maximum size of a fetch response (`fetch.max.bytes`).
     pub fetch_max_bytes: usize,
-    /// `max.incremental.fetch.session.cache.slots`
+    /// Maximum number of fetch sessions (`max.incremental.fetch.session.cache.slots`).
     pub fetch_sessions: usize,
     /// Whether `replica.selector.class` lets consumers read from replicas in their own rack.
     pub selects_by_rack: bool,
-    /// `log.retention.check.interval.ms`
+    /// Interval between retention checks (`log.retention.check.interval.ms`).
     pub retention_check: Duration,
-    /// `group.coordinator.append.linger.ms`; `None` adapts to the load.
+    /// How long coordinator writes wait to be batched (`group.coordinator.append.linger.ms`); `None` adapts to the
+    /// load.
     pub linger: Option<Duration>,
-    /// `log.free.space.floor.bytes`
+    /// Disk space that is kept free (`log.free.space.floor.bytes`).
     pub free_space_floor_bytes: u64,
-    /// `log.unsynced.max.bytes`
+    /// Limit of the segment bytes that are written but not fsynced (`log.unsynced.max.bytes`).
     pub unsynced_max_bytes: u64,
-    /// `log.journal.dir`
+    /// A separate directory for the journal (`log.journal.dir`).
     pub journal_dir: Option<PathBuf>,
-    /// `log.journal.file.bytes`
+    /// Size of a journal file (`log.journal.file.bytes`).
     pub journal_file_bytes: u64,
-    /// `log.scrub.bytes.per.second`
+    /// Rate at which old segments are read to verify their checksums (`log.scrub.bytes.per.second`).
     pub scrub_bytes_per_second: u64,
 }
 
@@ -243,7 +244,7 @@ impl Config {
         })
     }
 
-    /// Logs settings that have no effect, or one that cannot be meant.
+    /// Logs settings that have no effect, or an effect that is probably unintended.
     pub fn log_warnings(&self) {
         self.foreign.log();
         self.log_settings_without_effect();
@@ -266,7 +267,8 @@ impl Config {
         }
     }
 
-    /// Logs foreign classes for the names of users. One that would decide anything has stopped the start.
+    /// Logs custom principal builder classes, which are ignored. One that would affect access has already failed the
+    /// start.
     fn log_unused_principal_builders(&self) {
         for (setting, class) in &self.kafka_settings {
             if setting.ends_with(PRINCIPAL_BUILDER_CLASS.name()) && !class.is_empty() && !security::is_kafkas(class) {
@@ -313,7 +315,7 @@ impl Config {
     }
 }
 
-/// Checks the values of our own keys, and gives them their canonical spelling.
+/// Validates the values of Highwater's own settings, and normalizes their spelling.
 fn check_own_keys(given: &mut RawConfig) -> Result<(), ConfigError> {
     for (key, value) in &mut given.own {
         let def = keys::find(key).expect("the names were checked");

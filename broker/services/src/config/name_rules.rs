@@ -11,12 +11,12 @@ use super::java_pattern;
 /// Limit for the backtracking steps of a pattern with look-around or back references, for one name.
 const MAX_BACKTRACKS: usize = 100_000;
 
-/// A rule with its separator. In patterns and replacements, a backslash makes a slash a part of them.
+/// Matches one mapping rule with its separator. In patterns and replacements, a backslash escapes a slash.
 static RULE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"^\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)").expect("a valid pattern")
 });
 
-/// The rules of a listener. The first one that fits a whole name decides.
+/// A listener's rules that map certificate names to user names. The first that matches the whole name applies.
 #[derive(Clone)]
 pub(crate) struct NameRules {
     text: String,
@@ -75,7 +75,7 @@ impl NameRules {
         Ok(Self { text: text.to_owned(), rules })
     }
 
-    /// Returns the name of a user, or nothing if no rule fits the name of the certificate.
+    /// Maps a certificate's name to a user name. Returns nothing if no rule matches.
     pub(crate) fn apply(&self, name: &str) -> Option<String> {
         for rule in &self.rules {
             let NameRule::Replace { pattern, replacement, case } = rule else { return Some(name.to_owned()) };

@@ -11,7 +11,7 @@ use super::raw::non_blank;
 use super::security::SaslMechanism;
 use super::{ConfigError, Password, RawConfig};
 
-/// How the settings of a single listener begin.
+/// The prefix of settings that apply to a single listener.
 const OF_LISTENER: &str = "listener.name.";
 
 /// SASL mechanisms that can have settings of their own, as written there.
@@ -24,7 +24,7 @@ const OTHERS: &[&str] = &["connections.max.reauth.ms", "principal.builder.class"
 pub(super) struct OfListener<'a> {
     given: &'a RawConfig,
     prefix: String,
-    /// How the settings of one SASL mechanism begin, if the values are those for that mechanism.
+    /// The prefix of one SASL mechanism's settings, if lookups are for that mechanism.
     mechanism: Option<String>,
 }
 

@@ -31,7 +31,7 @@ impl ProxySettings {
         Self::parse(text(LISTENERS), text(ADDRESSES), &known).map_err(ConfigError::BadValue)
     }
 
-    /// Whether a connection from this address has to begin with a header. No other one may.
+    /// Whether a connection from this address must begin with a PROXY header. Other connections must not send one.
     pub fn expects_header(&self, listener: &str, address: IpAddr) -> bool {
         self.listeners.iter().any(|name| name.eq_ignore_ascii_case(listener))
             && self.ranges.iter().any(|range| range.contains(&address.to_canonical()))

@@ -10,9 +10,9 @@ pub const MIRROR_ALLOW: &str = keys::MIRROR_ALLOW.name();
 pub const MIRROR_IAM_HOSTS: &str = keys::MIRROR_IAM_HOSTS.name();
 pub(super) const CA_FILE: &str = keys::PUSH_CA_FILE.name();
 
-/// What `dev` adds to both lists.
+/// The loopback addresses that `highwater dev` adds to `push.allow` and `mirror.allow`.
 const LOOPBACK: &str = "127.0.0.0/8:*,[::1]:*";
-/// Most entries of a list.
+/// Maximum number of entries in `push.allow` or `mirror.allow`.
 const DESTINATIONS: usize = 1000;
 
 /// Settings of push subscriptions.
@@ -20,7 +20,7 @@ const DESTINATIONS: usize = 1000;
 pub struct PushSettings {
     /// The destinations that subscriptions may send to. If it is empty, they send nothing.
     pub allowed: Vec<Destination>,
-    /// CAs beside those of the system.
+    /// CA certificates to trust for push endpoints, in addition to the system's.
     pub authorities: Option<PemSource>,
 }
 
@@ -28,19 +28,19 @@ pub struct PushSettings {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Destination {
     pub(crate) hosts: Hosts,
-    /// `None` for every port.
+    /// The allowed port; `None` allows every port.
     pub(crate) port: Option<u16>,
 }
 
-/// The hosts of an entry. Names are in lower case, without a final dot.
+/// The hosts that an allowlist entry matches. Names are in lower case, without a final dot.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Hosts {
-    /// Addresses of the internet.
+    /// All public internet addresses.
     Public,
     /// A CIDR range: an address and the length of its prefix in bits.
     Range(IpAddr, u32),
     Name(String),
-    /// The names with this end, which begins with a dot.
+    /// All host names with this suffix, which begins with a dot.
     Suffix(String),
 }
 
@@ -72,7 +72,7 @@ impl RawConfig {
 }
 
 impl Destination {
-    /// Reads the hosts that may get tokens for IAM.
+    /// Reads the setting that lists the hosts to which IAM tokens may be sent.
     pub(super) fn read_iam_hosts(given: &RawConfig) -> Result<Vec<Self>, ConfigError> {
         let hosts = Self::read(given, MIRROR_IAM_HOSTS)?;
         if hosts.iter().any(|destination| destination.hosts == Hosts::Public) {
@@ -121,7 +121,7 @@ impl Destination {
 }
 
 impl Hosts {
-    /// Says why an entry allows more than it seems to, or nothing.
+    /// Returns a warning if an allowlist entry allows more than it seems to.
     fn mistake(&self) -> Option<&'static str> {
         let Self::Range(first, bits) = *self else { return None };
         let (all, zeros) = match first {
@@ -160,7 +160,7 @@ impl Hosts {
     }
 }
 
-/// A name does not end in a number, as a mistyped address does.
+/// Whether the text is a host name. One that ends in a number is a mistyped address instead.
 fn is_name(text: &str) -> bool {
     let last_label = text.rsplit('.').next().unwrap_or(text);
     text.split('.').all(is_label) && last_label.parse::<u64>().is_err()

@@ -12,7 +12,7 @@ use super::keys;
 const START: &str = "<!-- generated: ";
 const END: &str = "<!-- end of the generated table -->";
 
-/// Each table by the name that the page has for it, with the columns that it needs.
+/// The tables of the settings reference page: each one's name, column layout and settings.
 const TABLES: [(&str, Layout, &[&ConfigDef]); 9] = [
     ("own keys", Layout::AtStart, keys::ALL),
     ("topic", Layout::Inherited, topic::ALL),

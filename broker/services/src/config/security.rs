@@ -15,7 +15,7 @@ use super::{ConfigError, KafkaListener, RawConfig};
 
 /// How the names of Apache Kafka's own classes begin. Highwater does the same without them.
 const KAFKAS_CLASSES: &[&str] = &["org.apache.kafka.", "kafka.security."];
-/// Settings that name a class for logins, or for the names of clients.
+/// Settings that name a Java class for authentication or for building principals.
 const LOGIN_CLASSES: [&ConfigDef; 5] = [
     PRINCIPAL_BUILDER_CLASS.definition(),
     SASL_CLIENT_CALLBACK_HANDLER_CLASS.definition(),
@@ -24,7 +24,7 @@ const LOGIN_CLASSES: [&ConfigDef; 5] = [
     SASL_SERVER_CALLBACK_HANDLER_CLASS.definition(),
 ];
 const PLAIN_MODULE: &str = "PlainLoginModule";
-/// Options of that module that define users.
+/// The prefix of the JAAS login module options that define users, as in `user_alice`.
 const USER: &str = "user_";
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
@@ -58,7 +58,7 @@ pub struct SecuritySettings {
     pub reports_only: bool,
     /// Principals that may do everything, as in `User:admin`.
     pub(crate) super_users: BTreeSet<String>,
-    /// `allow.everyone.if.no.acl.found`
+    /// Whether a resource without ACLs is open to everybody (`allow.everyone.if.no.acl.found`).
     pub allows_without_rules: bool,
     /// Users to create with these passwords if the cluster does not know them.
     pub first_users: BTreeMap<String, Password>,
@@ -89,7 +89,7 @@ impl SaslMechanism {
 /// How the clients of a listener log in.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoginSettings {
-    /// `sasl.enabled.mechanisms`
+    /// The SASL mechanisms that clients may use (`sasl.enabled.mechanisms`).
     pub mechanisms: Vec<SaslMechanism>,
     /// Users that only this node knows, from `user_NAME="PASSWORD"` in a login configuration. They log in with PLAIN.
     pub users: BTreeMap<String, Password>,
@@ -137,7 +137,7 @@ impl SecuritySettings {
         listeners.iter().filter(move |listener| is_open && listener.login.is_none() && !listener.needs_certificate())
     }
 
-    /// Logs what makes ACLs pointless.
+    /// Logs warnings about settings that let clients bypass ACLs.
     pub(super) fn log_warnings(&self, listeners: &[KafkaListener]) {
         for listener in self.open_listeners(listeners) {
             tracing::warn!(
@@ -150,7 +150,8 @@ impl SecuritySettings {
     }
 }
 
-/// Checks one of `super.users`. White space is ignored: `User: bob` looks like an administrator, and would be none.
+/// Parses one entry of `super.users`. White space is ignored; otherwise `User: bob` would look like an administrator
+/// without being one.
 fn super_user(text: &str) -> Result<String, ConfigError> {
     let wrong = |reason: &str| Err(ConfigError::BadValue(format!("super.users {text}: {reason}")));
     match text.split_once(':').map(|(kind, name)| (kind.trim(), name.trim())) {
@@ -211,7 +212,7 @@ fn mechanism(name: &str) -> Result<SaslMechanism, String> {
     })
 }
 
-/// Rejects classes that would have to be loaded. Kafka's own do what Highwater does.
+/// Rejects settings that name custom Java classes. Kafka's own are accepted, because Highwater behaves like them.
 fn check_classes(settings: &OfListener<'_>, mechanisms: &[SaslMechanism]) -> Result<(), String> {
     for &mechanism in mechanisms {
         let settings = settings.for_mechanism(mechanism);

@@ -15,7 +15,7 @@ enum Source {
     Flag,
 }
 
-/// Returns all that a node would start with, or why it would not start.
+/// Returns the whole configuration that a node would start with, or why it would not start.
 fn outcome(source: Source, setting: &ConfigDef, value: &str) -> Result<String, String> {
     let given = read(source, setting.name, value).map(|given| RawConfig::default().overridden_by(given));
     let config = format!("{:?}", given.and_then(Config::resolve).map_err(|error| error.to_string())?);

@@ -11,7 +11,7 @@ use super::keys::{
 };
 use super::{ConfigError, KafkaListener, RawConfig, TokenSettings};
 
-/// What the node takes from the identity provider of its people.
+/// Settings for single sign-on through an identity provider.
 #[derive(Clone, Debug)]
 pub struct SsoSettings {
     /// The token settings of the first listener that trusts the provider.
@@ -20,12 +20,12 @@ pub struct SsoSettings {
     pub client: Option<SsoClient>,
 }
 
-/// How the provider knows this cluster.
+/// This cluster's OAuth client registration at the identity provider.
 #[derive(Clone, Debug)]
 pub struct SsoClient {
     pub id: String,
     secret_file: Option<PathBuf>,
-    /// The id that `highwater login` uses.
+    /// The OAuth client id that `highwater login` uses for the device flow.
     pub device_id: String,
     pub scopes: Vec<String>,
     /// The OIDC `prompt` parameter. Some providers issue a refresh token only with `consent`, and others then reject

@@ -30,9 +30,9 @@ pub struct TlsSettings {
     pub(crate) client_auth: ClientAuth,
     /// How the name of a client's certificate becomes the name of a user.
     pub(crate) name_rules: NameRules,
-    /// `ssl.enabled.protocols`
+    /// The allowed TLS versions (`ssl.enabled.protocols`).
     pub(crate) protocols: Vec<String>,
-    /// `ssl.cipher.suites`; empty allows all.
+    /// The allowed TLS cipher suites (`ssl.cipher.suites`); empty allows all.
     pub(crate) cipher_suites: Vec<String>,
 }
 

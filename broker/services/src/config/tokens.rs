@@ -33,7 +33,7 @@ pub struct TokenSettings {
     pub(crate) clock_skew: Duration,
     /// The claim that names the user.
     pub(crate) user_claim: String,
-    /// Time between two readings of the keys.
+    /// Interval at which the identity provider's signing keys are read again.
     pub(crate) refresh: Duration,
     /// The first and the longest backoff between attempts to fetch the keys, until one succeeds.
     pub(crate) retry: (Duration, Duration),

@@ -7,7 +7,7 @@ use super::of_listener::{OfListener, find_setting, listener_of};
 use super::security::{SaslMechanism, is_kafkas};
 use super::{Config, ConfigError, KafkaListener, RawConfig, listeners, tls};
 
-/// Classes that reject requests or limit clients, with what does that here.
+/// Kafka settings for plug-in classes that reject requests or limit clients, each with Highwater's alternative.
 const PLUG_INS: [(Setting<Option<String>>, &str); 3] = [
     (ALTER_CONFIG_POLICY_CLASS_NAME, "`highwater limit` bounds the settings of topics"),
     (CREATE_TOPIC_POLICY_CLASS_NAME, "`highwater limit` bounds new topics"),
@@ -20,7 +20,7 @@ pub(super) fn has_no_effect(key: &str) -> bool {
     find_setting(key).is_some_and(|def| !def.has_effect())
 }
 
-/// Rejects settings without which the node would allow what they forbid.
+/// Rejects settings that Highwater does not implement, if ignoring them would allow what they forbid.
 pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
     for (key, instead) in PLUG_INS {
         if let Some(class) = key.get(&given.kafka) {

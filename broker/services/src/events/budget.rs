@@ -8,7 +8,7 @@ use tracing::Level;
 use super::Event;
 use super::limits::{EVENT_PERIOD, EVENTS_OF_A_HOST, EVENTS_OF_A_KIND, WARNINGS_OF_A_HOST};
 
-/// The events of the current minute, by their message.
+/// Rate limit for events: counts those of the current minute, by message.
 #[derive(Default)]
 pub(super) struct EventBudget {
     since: Option<Instant>,
@@ -42,12 +42,12 @@ impl EventBudget {
         is_admitted
     }
 
-    /// Returns when the minute ends, if it has had an event.
+    /// Returns when the current one-minute window ends, if it has had an event.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.since.map(|since| since + EVENT_PERIOD)
     }
 
-    /// Starts a new minute. Returns an event for each kind of which the last one left some out.
+    /// Starts a new one-minute window. Returns a summary event for each kind of event that the last window suppressed.
     pub(super) fn renew(&mut self) -> Vec<Event> {
         let exceeded = std::mem::take(self).kinds.into_iter().filter(|(_, counts)| counts.left_out > 0);
         let mut summaries = Vec::new();

@@ -28,7 +28,7 @@ pub(super) struct EventFile {
     path: PathBuf,
     /// The sequence number of the last event. `None` before the first event of this process.
     last_sequence: Option<i64>,
-    /// Events that the disk has not taken yet.
+    /// Events that have not been written to the file yet.
     unwritten: Vec<Event>,
 }
 

@@ -12,12 +12,13 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::{Event, current};
 
-/// Returns the layer that gives log lines to the node whose thread logs them, whatever `log.level` is.
+/// Returns the `tracing` layer that records log lines as events of the node whose thread logs them, whatever
+/// `log.level` is.
 pub fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
     EventLayer.with_filter(filter_fn(is_event).with_max_level_hint(LevelFilter::INFO))
 }
 
-/// Whether a line is the node's own. Those of libraries and of the audit log are not.
+/// Whether a log line comes from the node itself, rather than from a library or the audit log.
 fn is_event(line: &Metadata<'_>) -> bool {
     let is_own = line.target().starts_with("highwater") && !line.target().starts_with("highwater_client");
     is_own && line.is_event() && *line.level() <= Level::INFO

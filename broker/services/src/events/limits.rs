@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Size of the file of events, and of the events in memory while it cannot be written.
 pub(super) const EVENT_FILE_BYTES: u64 = 1 << 20;
 pub(super) const UNWRITTEN_EVENT_BYTES: u64 = 128 * 1024;
-/// Events that wait for their thread.
+/// Maximum number of events that are queued for the thread that writes them.
 pub(super) const QUEUED_EVENTS: usize = 2000;
 /// The longest message or value of an event.
 pub(super) const EVENT_TEXT_BYTES: usize = 1024;
@@ -21,7 +21,7 @@ pub(super) const WARNINGS_OF_A_HOST: usize = 5;
 pub(super) const EVENT_RETRY: Duration = Duration::from_secs(5);
 /// How long an ending process waits for the lock to write its last events.
 pub(super) const EVENT_WRITE_WAIT: Duration = Duration::from_secs(1);
-/// Lines that wait for the reader of standard error, or of standard output.
+/// Maximum size of the lines that are queued for standard error, or for standard output.
 pub(super) const QUEUED_LINE_BYTES: usize = 1 << 20;
 /// How long the process waits for its queued output to be written, when it becomes ready and before it ends.
 pub(super) const LINE_FLUSH_WAIT: Duration = Duration::from_secs(2);

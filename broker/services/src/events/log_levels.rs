@@ -11,15 +11,15 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 
 /// The logger for all lines without a level of their own.
 const ROOT: &str = "root";
-/// The names whose level can be changed. All but the first are beginnings of the targets of lines.
+/// The loggers whose level can be changed at runtime. All but the first are prefixes of `tracing` targets.
 pub const LOGGERS: &[&str] = &[ROOT, "highwater", "highwater_node", "raft"];
-/// The crates whose modules a filter can name as those of `highwater`.
+/// The crates whose modules a log filter can name with the prefix `highwater`.
 const CRATES: [&str; 4] = ["highwater_services", "highwater_features", "highwater_kafka", "highwater_web"];
 
 static LEVELS: OnceLock<Levels> = OnceLock::new();
 
 struct Levels {
-    /// `log.level`
+    /// The configured log filter (`log.level`).
     configured: String,
     changed: Mutex<BTreeMap<&'static str, LevelFilter>>,
     filter: reload::Handle<EnvFilter, Registry>,
@@ -77,7 +77,7 @@ fn in_all_crates(filter: &str) -> String {
     parts.join(",")
 }
 
-/// Returns the most detailed level that a filter lets pass for a logger.
+/// Returns the most verbose level that a log filter enables for a logger.
 fn level_in(filter: &str, logger: &str) -> LevelFilter {
     let of_targets: Vec<&str> = filter.split(',').map(str::trim).filter(|part| !part.contains(['[', ']'])).collect();
     let targets: Targets = of_targets.join(",").parse().unwrap_or_default();

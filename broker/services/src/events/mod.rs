@@ -34,7 +34,7 @@ pub use self::runtime::{NodeRuntime, current, inheriting};
 pub struct EventLog {
     queue: Mutex<EventQueue>,
     changed: Condvar,
-    /// `None` until the node has opened its directory. Locked before `queue`.
+    /// The event file; `None` until the node has opened its data directory. Lock it before `queue`.
     file: Mutex<Option<EventFile>>,
 }
 
@@ -69,7 +69,8 @@ impl EventLog {
         self.changed.notify_one();
     }
 
-    /// Writes the last events of a process. Does not wait long for a thread that the disk holds up.
+    /// Writes the remaining events when the process ends. Waits only briefly if the writer thread is blocked on the
+    /// disk.
     pub fn write_last(&self) {
         if let Some(mut file) = self.file.try_lock_for(EVENT_WRITE_WAIT) {
             // The log has these lines, too.

@@ -60,7 +60,7 @@ impl LineOutput {
         self.filled.notify_one();
     }
 
-    /// Waits until all is written, but not for long.
+    /// Waits, for a limited time, until all queued lines are written.
     pub fn drain(&self) {
         self.emptied.wait_while_for(&mut self.queue.lock(), |queue| queue.bytes > 0, LINE_FLUSH_WAIT);
     }

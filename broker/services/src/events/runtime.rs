@@ -63,7 +63,7 @@ pub fn current() -> Option<Arc<EventLog>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
 }
 
-/// Returns work for a new thread, which then works for the same node as this one.
+/// Wraps a closure for a new thread, so that what it logs becomes events of the same node as on this thread.
 pub fn inheriting(work: impl FnOnce() + Send) -> impl FnOnce() + Send {
     let events = current();
     move || {

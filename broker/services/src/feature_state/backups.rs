@@ -18,7 +18,7 @@ pub struct Backups {
 pub struct BackupStatus {
     /// When the last complete backup by this node began. Without a controller, the last one in the bucket.
     pub saved_at: Option<Timestamp>,
-    /// Since when backups are this node's job.
+    /// Since when this node has been responsible for backups.
     pub led_since: Option<Timestamp>,
     /// Why the last backup failed, or is incomplete. If backups have stopped silently, says when the last one was.
     pub failure: Option<String>,

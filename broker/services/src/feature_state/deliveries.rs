@@ -159,7 +159,7 @@ impl TopicDelivery {
         self.records[outcome as usize].fetch_add(records as u64, Ordering::Relaxed);
     }
 
-    /// Notes that the endpoint has taken records, which ends a stop that was reported.
+    /// Notes that the endpoint has accepted records, which clears a reported stop of the delivery.
     pub fn note_success(&self) {
         if self.is_reported.load(Ordering::Relaxed)
             && self.halted() == 0

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-/// Parsed schemas that a node keeps.
+/// Maximum size of a node's cache of parsed schemas.
 pub(super) const SCHEMA_CACHE_BYTES: usize = 32 << 20;
 /// How many past end offsets of the source, with their times, a mirrored partition keeps to compute its lag.
 pub(super) const MIRROR_LAG_SAMPLES: usize = 64;
-/// Characters of a mirrored partition's error.
+/// Maximum length of a mirrored partition's error message, in characters.
 pub const MIRROR_ERROR_CHARACTERS: usize = 1000;
-/// Requests that one pass of a mirror has in flight, and unknown schemas that a node looks for at a time.
+/// Maximum number of concurrent requests in a mirror's sync pass, and of concurrent lookups of unknown schemas.
 pub const MIRROR_STATE_REQUESTS: usize = 8;
 /// The time between paced requests to the registry of a mirror's source. Confluent Cloud allows 75 a second, for all clients
 /// together.

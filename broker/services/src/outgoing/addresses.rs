@@ -2,16 +2,16 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-/// Who can be reached at an address.
+/// The kind of network that an IP address belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum AddressScope {
     /// A host of the internet.
     Public,
     /// A host of a private network, or an address that is not in use.
     Private,
-    /// This host, its link, or the service that gives it the credentials of its cloud.
+    /// A loopback or link-local address, or that of the cloud's instance metadata service.
     Local,
-    /// No single host. A connection to the unspecified address ends at this one.
+    /// An address of no single host. A connection to the unspecified address would reach this host.
     Unusable,
 }
 

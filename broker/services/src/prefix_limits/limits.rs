@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-/// How often all prefixes are measured, for metrics and to find the full ones.
+/// How often the usage of all name prefixes is measured, for metrics and to find those at their limit.
 pub(super) const MEASUREMENT_INTERVAL: Duration = Duration::from_secs(5);
-/// A measurement goes on without a node that has not answered by then. The other replicas speak for its partitions.
+/// How long a usage measurement waits for a node. After that, other replicas provide the sizes of the node's
+/// partitions.
 pub(super) const MEASUREMENT_WAIT: Duration = Duration::from_secs(1);
 /// After a measurement has found a prefix full, its records are rejected for this long without another measurement.
 pub(super) const REJECTION_MS: u64 = 250;

@@ -18,7 +18,7 @@ use super::reports::Reports;
 use crate::base::actions::Actions;
 use crate::shell::Shell;
 
-/// Measures all prefixes regularly, and frees what the settings of full ones allow.
+/// Measures the usage of all name prefixes regularly, and frees space in full ones as far as their settings allow.
 pub async fn watch(shell: Arc<Shell>) {
     let mut reports = Reports::default();
     loop {
@@ -49,7 +49,7 @@ pub async fn measure(shell: &Shell, limits: &[DiskLimit]) -> Vec<MeasuredUse> {
     shell.node.finish_measurement(measurement, answers)
 }
 
-/// Returns what a prefix uses. For the disk that is the last measurement, if there was one.
+/// Returns a name prefix's resource usage. Disk usage is that of the last measurement, if there was one.
 pub fn used(shell: &Shell, image: &Image, limits: &PrefixLimits, amount: Amount) -> Option<u64> {
     Some(match amount {
         Amount::Disk => shell.node.disk_account(&limits.disk()?).last_use()?.stored_bytes,

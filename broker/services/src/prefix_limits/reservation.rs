@@ -24,7 +24,7 @@ pub struct DiskClaim<'a> {
 
 /// Why records get no disk space within their prefix's limits. Each variant has the reason as text.
 pub enum NoDisk {
-    /// Somebody has to free space first.
+    /// The prefix's disk limit is reached, and space has to be freed first.
     FreeSpace(String),
     /// Earlier records are still in flight, and may use the remaining space.
     TryAgain(String),

@@ -38,7 +38,7 @@ use crate::base::sharing::{Hold, Party, Pool, Pools};
 use crate::read::Reads;
 use crate::read::remote::DownloadSignal;
 
-/// Why a cluster has no queues, and what to do.
+/// The error message for a cluster without queues, with what to do.
 pub const QUEUES_OFF: &str =
     "queues need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
 
@@ -68,7 +68,7 @@ pub struct Queues {
     pub watches: Watches,
     /// The number of dead letters that were written, by group and topic id.
     pub written_dead_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
-    /// The queues whose letters cannot be written, with their number and the reason.
+    /// The queues whose dead letters cannot be written, each with their count and the reason.
     pub unwritten_dead_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
 }
 
@@ -121,7 +121,7 @@ pub struct Queue {
     download: Arc<Mutex<Option<DownloadSignal>>>,
 }
 
-/// Ends a wait in the machine when its future is dropped.
+/// Cancels a wait in the queue's state machine when the waiting future is dropped.
 struct WaitGuard<'a> {
     queue: &'a Queue,
     /// The id of the wait. `None` once the machine has answered.
@@ -169,7 +169,7 @@ impl Queue {
         self.replica.config()
     }
 
-    /// Returns the settings in force, for a group of this queue's origin.
+    /// Returns the queue's settings, whose defaults depend on which kind of client created the group.
     pub fn settings(&self) -> QueueSettings {
         QueueSettings::of(&self.queues.services.node.cluster(), &self.id, self.origin)
     }
@@ -215,7 +215,7 @@ impl Queue {
         }
     }
 
-    /// Settles records for callers without a session. Returns the result of each, once it is saved.
+    /// Acknowledges records for callers without a share session. Returns the result for each, once it is durable.
     pub async fn settle_each(&self, claims: Vec<(Offset, Claim)>) -> Result<Vec<Result<(), QueueError>>, QueueError> {
         let mut results = Vec::new();
         let mut checked = Vec::new();
@@ -243,7 +243,7 @@ impl Queue {
         }
     }
 
-    /// Checks that the log has the record that a claim is about.
+    /// Checks that the log has the record that an acknowledgement refers to.
     async fn check_claim(&self, offset: Offset, claim: &Claim) -> Result<(), QueueError> {
         let view = self.serving()?.view;
         // After a recovery or a loss of page caches, other records have the offsets beyond the end of a term.
@@ -272,7 +272,7 @@ impl Queue {
         Err(QueueError::new(code, message))
     }
 
-    /// Ends all locks of a holder.
+    /// Releases all record locks of one consumer.
     pub fn release(&self, holder: Holder) {
         drop(self.ask(Action::Release(holder)));
     }
@@ -291,7 +291,7 @@ impl Queue {
         }
     }
 
-    /// Finishes records whose letters were written, or given up.
+    /// Marks records as finished after their dead letters were written or dropped.
     pub fn finish_dead_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
         drop(self.ask(Action::DeadLettersDone { generation, offsets, are_dropped }));
     }

@@ -33,7 +33,7 @@ struct SessionState {
     /// The epoch of the last request.
     epoch: i32,
     partitions: BTreeSet<PartitionId>,
-    /// The partitions in which it may have locks.
+    /// The partitions in which the session may have locks.
     used: BTreeSet<PartitionId>,
 }
 

@@ -18,9 +18,9 @@ use crate::base::traffic::{Direction, Volume};
 use crate::read::remote::{Unread, retry_until_read};
 use crate::read::{Reads, Records};
 
-/// Locked records.
+/// The records that a consumer has acquired from a queue.
 pub struct Taken {
-    /// Whole batches. They may have other records, too.
+    /// The whole batches that contain the acquired records. They may contain other records too.
     pub records: Bytes,
     /// The records that were locked, in ascending order.
     pub ranges: Vec<LockedRange>,
@@ -34,7 +34,7 @@ pub struct Taken {
 pub enum Found<T> {
     Records(T),
     Nothing,
-    /// The queue waits for its coordinator.
+    /// The queue's state is still being loaded from its coordinator.
     Loading,
 }
 
@@ -183,7 +183,7 @@ impl Queue {
         &self.queues.services.reads
     }
 
-    /// Reads and verifies a slice. Without one, there is nothing below `end`.
+    /// Reads a slice of the log and verifies its checksums. Without a slice, there are no records below `end`.
     async fn batches(&self, slice: Option<Records>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
         let aborted =

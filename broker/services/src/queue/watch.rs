@@ -19,7 +19,7 @@ use super::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use super::{Queue, Queues};
 use crate::base::sharing::Party;
 
-/// The watches of a node, by group.
+/// Tracks, for each share group, which queues on this node may have new records.
 #[derive(Default)]
 pub struct Watches(Mutex<BTreeMap<String, Weak<Watch>>>);
 
@@ -52,7 +52,7 @@ struct Alarm {
 pub struct News(broadcast::Receiver<PartitionId>);
 
 impl Watches {
-    /// Returns the current watch of a group.
+    /// Returns the tracker of which queues of a group may have new records.
     pub fn of(&self, queues: &Arc<Queues>, group: &str) -> Arc<Watch> {
         let mut watches = self.0.lock();
         let image = queues.services.node.image().position;
@@ -84,7 +84,7 @@ impl Watch {
         News(self.news.subscribe())
     }
 
-    /// Returns those of some sorted partitions that may have records.
+    /// Filters a sorted list of partitions down to those that may have records.
     pub fn not_quiet(&self, partitions: &[PartitionId]) -> Vec<PartitionId> {
         let quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_ref() else { return partitions.to_vec() };
@@ -127,7 +127,8 @@ impl Watch {
         is_quiet
     }
 
-    /// Ends the watch after some time. Unused queues can then leave the memory, and the others notice a reset whose message was lost.
+    /// Stops tracking a group's queues after some time. Unused queues can then be unloaded, and the others notice a
+    /// reset whose message was lost.
     async fn end_later(self: Arc<Self>, queues: Arc<Queues>, group: String) {
         let _ = tokio::time::timeout(QUEUE_WATCH_TIME, self.is_outdated.notified()).await;
         queues.watches.remove(&group, &self);
@@ -160,7 +161,7 @@ impl Wake for Alarm {
 }
 
 impl News {
-    /// Completes when one of some sorted partitions may have records.
+    /// Completes when any partition in a sorted list may have records.
     pub async fn about(&mut self, partitions: &[PartitionId]) {
         // An error ends the wait, too: alarms may have been missed.
         while let Ok(partition) = self.0.recv().await {

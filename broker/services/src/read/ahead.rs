@@ -47,7 +47,7 @@ impl ReadAheads {
         }
     }
 
-    /// Registers a read of what follows these offsets, unless too many run, or one is about to read it.
+    /// Registers a read-ahead of what follows these offsets, unless too many are running or one already covers it.
     fn begin(&self, log: LogId, fetched: Range<Offset>) -> Option<watch::Sender<Offset>> {
         let start = fetched.end;
         let mut running = self.0.lock();

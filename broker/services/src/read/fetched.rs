@@ -20,7 +20,8 @@ use uuid::Uuid;
 use crate::base::sharing::Permit;
 use crate::security::Session;
 
-/// The most memory that a partition takes here and at its replica, and a topic beside its name.
+/// Upper estimate of the memory for one fetched partition, including its state at the replica, or for one topic without
+/// its name.
 const PARTITION_BYTES: usize = 400;
 const TOPIC_BYTES: usize = 300;
 
@@ -43,7 +44,8 @@ pub struct Basis {
     pub login: Weak<Session>,
     pub version: i16,
     pub isolation: Isolation,
-    /// Whether the leader answers for itself: the request names no rack, and does not claim to be from a follower.
+    /// Whether the fetch is served by the leader without replica selection: it names no rack, and does not claim to be
+    /// from a follower.
     pub is_plain: bool,
 }
 
@@ -117,12 +119,12 @@ impl FetchedPartitions {
         self.by_topic.is_empty()
     }
 
-    /// The number of partitions.
+    /// Returns the number of partitions in the fetch.
     pub fn count(&self) -> usize {
         self.slots.len() - self.free_slots.len()
     }
 
-    /// The memory that this takes.
+    /// Returns the memory that the fetched partitions' state takes.
     pub(super) fn bytes(&self) -> usize {
         self.slots.capacity() * PARTITION_BYTES + self.topic_bytes
     }
@@ -175,7 +177,8 @@ impl FetchedPartitions {
         self.due.push(slot);
     }
 
-    /// Returns all that the consumer does not know yet, given the results of the due slots.
+    /// Builds the incremental fetch response: what changed for the consumer, given the results of the partitions that
+    /// were read.
     pub fn respond(
         &mut self,
         mut results: Vec<(usize, PartitionData)>,

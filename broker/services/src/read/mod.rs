@@ -54,9 +54,9 @@ pub struct Reads {
 
 /// Consecutive whole batches.
 pub enum Records {
-    /// On the disk, and not read yet.
+    /// Batches on the local disk that have not been read yet.
     Local(Slice),
-    /// From the bucket, in memory.
+    /// Batches from the bucket, which are already in memory.
     Remote(RemoteSlice),
 }
 
@@ -171,7 +171,7 @@ impl Reads {
         }
     }
 
-    /// Finds the batches that a queue wants, or else the next one below `end`.
+    /// Finds the batches with the offsets that a queue wants to deliver, or else the next batch below `end`.
     pub(crate) fn find_wanted(
         &self,
         party: Party,

@@ -67,7 +67,7 @@ impl SessionRequest {
         Self { session_id: 0, partitions: FetchedPartitions::new(&request.topics), session: None }
     }
 
-    /// Leaves the partitions to the next request of the session. Call it before the response leaves.
+    /// Stores the partitions in the fetch session for its next request. Call it before the response is sent.
     pub fn finish(self) {
         if let Some(session) = self.session {
             session.lock().partitions = Some(self.partitions);

@@ -12,7 +12,7 @@ use crate::base::sharing::{Hold, Party, Pool, Pools, Sizing};
 /// The fetches of a node that wait.
 pub struct WaitingFetches {
     memory: Arc<Pool>,
-    /// When the log last said that consumers poll.
+    /// When the node last logged that consumers poll, because their fetches have no memory to wait.
     logged_at: Mutex<Option<Instant>>,
 }
 

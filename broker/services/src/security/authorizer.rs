@@ -16,7 +16,7 @@ pub struct Authorizer {
     would_deny: AtomicU64,
 }
 
-/// A decision.
+/// The result of an authorization check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Access {
     Allowed,
@@ -79,7 +79,7 @@ impl Authorizer {
         }
     }
 
-    /// Decides about one resource.
+    /// Decides whether a client may perform an operation on one resource.
     pub fn decide(
         &self,
         image: &Image,

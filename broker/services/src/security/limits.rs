@@ -10,7 +10,7 @@ pub(super) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
 pub(super) const KEY_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a login with an unknown key waits for the next fetch of the keys.
 pub(super) const KEY_WAIT: Duration = Duration::from_secs(5);
-/// How long a node keeps the provider's description of itself, and a failure to get it.
+/// How long a node caches the identity provider's discovery document, or a failure to get it.
 pub(super) const DISCOVERY_TIME: Duration = Duration::from_secs(60);
 pub(super) const DISCOVERY_RETRY: Duration = Duration::from_secs(1);
 /// How long a login waits for the identity provider's UserInfo.
@@ -23,11 +23,11 @@ pub(super) const USER_INFOS: usize = 128;
 pub(super) const KNOWN_PASSWORDS: usize = 10_000;
 /// How long a verified password is cached.
 pub(super) const KNOWN_PASSWORD_TIME: Duration = Duration::from_secs(600);
-/// Events of the last minute that the audit log tells apart.
+/// Maximum number of distinct events of the last minute that the audit log tracks to merge repeats.
 pub(super) const AUDIT_EVENTS: usize = 10_000;
 /// Lines that wait while the output of the audit log is slow. Without free memory, the limit is [`AUDIT_EVENTS`].
 pub(super) const AUDIT_LINES: usize = 100_000;
-/// The usual memory of such a line.
+/// Estimated memory of one queued line of the audit log.
 pub(super) const AUDIT_LINE_BYTES: usize = 1024;
 /// Lines that go to the file of the audit log in one write.
 pub(super) const AUDIT_LINES_PER_WRITE: usize = 1000;
@@ -37,7 +37,7 @@ pub(super) const COMMIT_SERIES: usize = 50_000;
 pub(super) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);
 /// How many commits of a series without a group member the audit log reports as resets.
 pub(super) const RESETS_OF_A_SERIES: u32 = 3;
-/// Bytes of the groups in a token, each with its quotes and a comma.
+/// Maximum size of the group names in a token, each counted with its quotes and a comma.
 pub const TOKEN_GROUP_BYTES: usize = 64 * 1024;
-/// Topics for which a connection remembers what it may do.
+/// Maximum number of topics for which a connection caches its permissions.
 pub(super) const REMEMBERED_TOPICS: usize = 256;

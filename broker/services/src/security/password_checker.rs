@@ -29,7 +29,7 @@ const NICENESS: i32 = 10;
 pub struct PasswordChecker {
     key: hmac::Key,
     known: Mutex<BTreeMap<Vec<u8>, Instant>>,
-    /// Checks that may run at the same time.
+    /// Limits the number of password checks that run at the same time.
     checks: Arc<Pool>,
 }
 

@@ -23,7 +23,7 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 pub struct Session {
     /// The client's principal, such as `User:orders`.
     pub principal: String,
-    /// What people call the user, if an identity provider has said that. It decides nothing.
+    /// The user's display name, if an identity provider has supplied one. Never used for authorization.
     pub name: Option<String>,
     /// The client's address, as ACLs name it.
     pub host: String,
@@ -47,14 +47,14 @@ pub struct Login {
     pub ends: Option<Instant>,
 }
 
-/// What a client has proven.
+/// How a client has authenticated.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Proof {
     /// The client knows the password of this SCRAM credential.
     Password { credential: ScramMechanism, since: u64 },
     /// The client knows the password of a user in this node's settings.
     Settings,
-    /// An identity provider knows the client.
+    /// The client has presented a valid token of an identity provider.
     Token(TokenHolder),
 }
 

@@ -37,7 +37,7 @@ struct CertificateFiles {
 struct TlsCredentials {
     chain: Vec<CertificateDer<'static>>,
     server: Arc<ServerConfig>,
-    /// For connections to other nodes.
+    /// The TLS client configuration for connections to other nodes.
     client: Option<Arc<ClientConfig>>,
     authorities: Vec<CertificateDer<'static>>,
 }
@@ -55,7 +55,7 @@ pub struct Certificate {
     settings: TlsSettings,
     /// The listeners that present this certificate, with the hosts that they advertise.
     listeners: Vec<(String, String)>,
-    /// The nodes of the cluster, if they know each other by certificates like this one.
+    /// The nodes of the cluster, if this certificate is used to authenticate nodes to each other.
     nodes: Option<NodeList>,
     current: Mutex<Arc<TlsCredentials>>,
     last: Mutex<LastReading>,
@@ -92,7 +92,7 @@ impl Certificates {
         self.0.iter().find(|certificate| certificate.settings == *settings).cloned()
     }
 
-    /// Returns why new files are not used, for each certificate that has such files.
+    /// Returns, for each certificate whose files have changed but cannot be used, the reason.
     pub fn unusable(&self) -> impl Iterator<Item = String> {
         self.0.iter().filter_map(|certificate| certificate.last.lock().problem.clone())
     }
@@ -213,7 +213,7 @@ impl Certificate {
         self.nodes.is_some() && self.current.lock().chain.first() == Some(presented)
     }
 
-    /// Takes new files if they are usable. Others are reported once.
+    /// Loads changed certificate files if they are usable. Unusable ones are reported once.
     fn reload(&self) {
         let files = CertificateFiles::read(&self.settings);
         let mut last = self.last.lock();
@@ -365,7 +365,8 @@ impl TlsCredentials {
     }
 }
 
-/// Checks what the other nodes will check. Without this, a wrong certificate would be noticed at the next restart only.
+/// Checks this node's certificate as the other nodes will. Otherwise a wrong certificate would be noticed only at the
+/// next restart.
 fn check_for_nodes(
     chain: &[CertificateDer<'static>],
     verifier: &CertificateVerifier,

@@ -45,7 +45,7 @@ pub(crate) fn owner_name(certificate: &[u8]) -> Option<String> {
     Some(parts.join(","))
 }
 
-/// Writes attributes that belong together, as in `CN=a+UID=b`.
+/// Writes one relative distinguished name, which may have several attributes, as in `CN=a+UID=b`.
 fn relative_name(attributes: &RelativeDistinguishedName) -> Option<String> {
     Some(attributes.iter().map(written).collect::<Option<Vec<_>>>()?.join("+"))
 }

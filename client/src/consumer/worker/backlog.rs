@@ -148,7 +148,8 @@ impl Backlog {
         }
     }
 
-    /// Ends a job that stays unfinished. Nothing behind it is committed, so nothing behind it starts.
+    /// Ends a job without finishing its record. Later offsets cannot be committed, so no later job of the partition
+    /// starts.
     pub(super) fn abandon(&mut self, job: &Job) {
         self.jobs_of(job.slot).running.remove(&job.number);
         self.stop_at(job.slot, job.number);

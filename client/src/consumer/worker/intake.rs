@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use crate::fetched::partitions::{FetchedRecords, Shared};
 use crate::record::ConsumerRecord;
 
-/// The shortest time between two evictions, whose records have to be fetched again.
+/// Minimum interval between evictions of buffered records, which then have to be fetched again.
 const EVICTION_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct Intake {

@@ -122,13 +122,14 @@ struct Worker {
     /// A pending revocation, with the slots whose running calls it waits for.
     revocation: Option<(Handover, Vec<usize>)>,
     drain_requests: mpsc::Receiver<DrainRequest>,
-    /// Since when the group has waited for the calls of each slot.
+    /// Since when a revocation has waited for the running handler calls of each partition, by slot number.
     draining: BTreeMap<usize, Instant>,
     /// The slots of the partitions that the worker may commit. Other members may have continued the others.
     owned: BTreeMap<TopicPartition, usize>,
-    /// Slots that are assigned again while a call of an earlier assignment runs. They wait for it, to keep the order of keys.
+    /// The slot numbers of partitions that were reassigned while a handler call of their earlier assignment runs. They
+    /// wait for it, to keep the order of keys.
     blocked: BTreeSet<usize>,
-    /// Slots that have had no record since they were assigned.
+    /// The slot numbers of the partitions that have had no record since they were assigned.
     without_records: BTreeSet<usize>,
     commit_interval: Duration,
     committed_at: Instant,
@@ -312,7 +313,7 @@ impl Worker {
         self.backlog.is_busy(slot) && self.draining.get(&slot).is_some_and(|since| since.elapsed() < time_limit)
     }
 
-    /// Starts to work on an assigned partition, unless it has to wait for a call.
+    /// Starts to work on an assigned partition, unless it has to wait for a running handler call.
     fn open(&mut self, slot: usize) {
         let partition = self.consumer.shared.partitions.lock()[slot].name();
         if self.backlog.is_busy(slot) {

@@ -13,7 +13,7 @@ use super::encode::Encoder;
 use super::types::{self, Kind, Type, TypeId, has_choice};
 use crate::json::{Json, Value};
 
-/// The name of a branch, by the address of its value.
+/// The name of the Avro union branch that was chosen for each JSON value, keyed by the value's address.
 pub(super) type NamedBranches<'a> = HashMap<*const Json, &'a str>;
 
 impl AvroSchema {

@@ -33,7 +33,7 @@ impl AvroSchema {
         self.other_meanings(old, true, steps)
     }
 
-    /// Reports the changes of logical types: those from one to another, or else those from or to a plain type.
+    /// Reports changes of Avro logical types: either those between two logical types, or those from or to a plain type.
     fn other_meanings(&self, old: &Self, both_have_one: bool, steps: &mut Steps) -> Result<Vec<Problem>, SchemaError> {
         let mut comparison = AvroComparison::new(self, old, Role::Reader, steps);
         let Sides { reader, writer, .. } = comparison.sides;
@@ -53,7 +53,7 @@ enum Need<'a> {
     AnyOf(Step<'a>, Vec<Pair>),
 }
 
-/// The way from a type to a part of it.
+/// One step of the path from a type to a part of it.
 #[derive(Clone, Copy)]
 enum Step<'a> {
     Stay,
@@ -249,7 +249,7 @@ impl<'a> AvroComparison<'a> {
         Ok(())
     }
 
-    /// Returns the branches that may read `writer`, the closest first.
+    /// Returns the reader's union branches that may read the type `writer`, the closest match first.
     fn candidates(&self, readers: &[TypeId], writer: TypeId, writer_count: usize) -> Vec<Pair> {
         let pairs = readers.iter().map(|&reader| Pair { reader, writer });
         let mut candidates = Vec::new();

@@ -19,7 +19,7 @@ pub(super) struct Sides<'a> {
 }
 
 pub(super) enum Difference<'a> {
-    /// The reader cannot read these branches of the writer.
+    /// The reader's type cannot read these union branches of the writer.
     Type {
         pair: Pair,
         unread: Vec<TypeId>,
@@ -29,7 +29,7 @@ pub(super) enum Difference<'a> {
         reader: usize,
         writer: usize,
     },
-    /// The reader lacks these symbols, and a default.
+    /// The reader's enum lacks these symbols, and has no default.
     Symbols(Vec<&'a String>),
     /// The writer lacks this field of the reader.
     NoDefault(&'a Field),

@@ -103,11 +103,11 @@ enum Dialect {
     Check,
 }
 
-/// How well a type suits a JSON value at first sight. A union tries its branches in this order.
+/// How well an Avro type matches a JSON value, by a shallow check. A union tries its branches in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
     Exact,
-    /// The decoder would print the value in another way.
+    /// The type accepts the value, but decoding would print it differently.
     Converted,
     /// A float would lose digits.
     Rounded,
@@ -304,7 +304,7 @@ impl<'a> Encoder<'a> {
         outcome.map(drop)
     }
 
-    /// Returns the one branch that takes an object without a wrapper. It writes nothing.
+    /// Returns the only union branch that accepts an object which does not name its branch. Writes nothing.
     fn only_fit(&mut self, id: TypeId, branches: &[TypeId], json: &'a Json) -> Result<Candidate<'a>, Mismatch> {
         let start = self.out.len();
         let mut fits = Vec::new();
@@ -336,7 +336,8 @@ impl<'a> Encoder<'a> {
         self.value(branches[index], json)
     }
 
-    /// Returns the branches to try, the best first. The last is the one that a wrapper such as `{"string": "a"}` names.
+    /// Returns the union branches to try, the best match first. The last is the one that a wrapper such as
+    /// `{"string": "a"}` names.
     fn candidates(&self, branches: &[TypeId], json: &'a Json) -> Vec<Candidate<'a>> {
         let types = branches.iter().map(|branch| &self.types[*branch]).enumerate();
         let mut fits: Vec<_> = types.filter_map(|(index, branch)| Some((self.fit(branch, json)?, index))).collect();

@@ -23,9 +23,9 @@ pub(super) struct Parser<'a> {
     checks: Checks,
     types: &'a mut Vec<Arc<Type>>,
     names: &'a mut HashMap<Name, (TypeId, NameState)>,
-    /// The names that were used before their definition, and where.
+    /// The type names that were used before their definition, with their positions in the text.
     early_uses: Vec<(Name, usize)>,
-    /// The first and a later definition of a name, and where the later one is.
+    /// For each type name that is defined twice: the first and the later definition, and the later one's position.
     redefinitions: Vec<(TypeId, TypeId, usize)>,
     depth: usize,
 }

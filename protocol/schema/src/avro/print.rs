@@ -29,7 +29,7 @@ impl AvroSchema {
     }
 }
 
-/// Returns a text that is equal for two definitions of a name if they may stand for each other.
+/// Returns a canonical text of a named Avro type, which is equal for two definitions that are interchangeable.
 pub(super) fn identity(types: &[Arc<Type>], id: TypeId) -> Result<String, SchemaError> {
     let mut printer = Printer::new(types, Style::Identity, types.len());
     printer.object(&types[id], "", 0)?;

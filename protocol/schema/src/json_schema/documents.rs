@@ -92,7 +92,7 @@ pub(super) struct Index<'a> {
     members: HashMap<*const Json, HashMap<&'a str, &'a Json>>,
 }
 
-/// The first resource of each URI, and the first that differs from it.
+/// For each URI, the first schema resource that has it, and the first one with different content.
 type Candidates = HashMap<String, Vec<usize>>;
 
 /// Parses a schema and its references as JSON. The schema itself comes first in the result.
@@ -205,7 +205,7 @@ impl<'a> Index<'a> {
         (anchored.len() == 1).then_some(target)
     }
 
-    /// The resource that `uri` means, if all that it could mean are the same.
+    /// Returns the schema resource that `uri` refers to, if all candidates have the same content.
     fn resource(&self, from: Location<'a>, uri: &'a str) -> Result<usize, Unresolved<'a>> {
         let candidates = self.candidates(from, uri);
         let first = *candidates.first().ok_or(Unresolved::Document(uri))?;
@@ -216,9 +216,11 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// Returns the resources that `uri` may mean. The references of all levels are in one list, and each name is
-    /// relative to the document that chose it. So a name as it is written says more than a path that is computed from
-    /// another name. Only an absolute URI says as much.
+    /// Returns the schema resources that `uri` may refer to. References of all nesting levels are in one list, each
+    /// named relative to the document that imports it. So a literal match of the name takes precedence over a resolved
+    /// path.
+    ///
+    /// Only an absolute URI counts as much as a literal match.
     fn candidates(&self, from: Location<'a>, uri: &str) -> Vec<usize> {
         let resolved = join(&self.resources[from.resource].0, uri);
         let all = |candidates: &Candidates, uri: &str| candidates.get(uri).cloned().unwrap_or_default();

@@ -11,7 +11,7 @@ use super::pattern::Pattern;
 use super::values::{Types, order, short};
 use crate::shared::{SharedTypes, part_of};
 
-/// The index of a node in its graph.
+/// The index of a subschema's node in a compiled JSON Schema graph.
 pub(super) type Id = usize;
 
 /// The node id for a keyword that is omitted. It accepts everything, as `true` does, but leaves a property or item
@@ -43,7 +43,7 @@ pub(super) struct Rule {
     pub kind: Kind,
     /// The rule's subschemas. [`Kind`] says what each stands for.
     pub schemas: Vec<Id>,
-    /// About the bytes of the names and values in `kind`.
+    /// The approximate size of the names and values in `kind`, in bytes.
     pub bytes: usize,
 }
 
@@ -87,7 +87,7 @@ pub(super) enum Kind {
     Unknown(String),
 }
 
-/// The least or greatest number, or length of a string, array or object.
+/// A JSON Schema minimum or maximum: of a number, or of the length of a string, array or object.
 #[derive(Debug, PartialEq)]
 pub(super) struct Limit {
     pub keyword: &'static str,
@@ -130,7 +130,7 @@ impl Node {
         Node { types, rules, has_default: false }
     }
 
-    /// The node that this one only points to.
+    /// Returns the node that this one refers to, if it is only a reference.
     fn target(&self) -> Option<Id> {
         match &self.rules[..] {
             [Rule { kind: Kind::AllOf, schemas, .. }] if schemas.len() == 1 && self.types == Types::ALL => {
@@ -188,7 +188,7 @@ impl Rule {
 }
 
 impl Kind {
-    /// The types that the rule says something about.
+    /// Returns the JSON types that the rule constrains.
     pub(super) fn types(&self) -> Types {
         match self {
             Kind::Limit(limit) => limit.types,
@@ -253,7 +253,7 @@ impl Limit {
 }
 
 impl<'a> Subschema<'a> {
-    /// Another node of the same graph, or what that points to.
+    /// Returns another subschema of the same graph by its id, following it if it is only a reference.
     pub(super) fn at(self, mut id: Id) -> Subschema<'a> {
         while let Some(target) = self.nodes[id].target() {
             id = target;

@@ -105,7 +105,8 @@ pub(super) fn needed_names<'a>(documents: &'a [Document<'a>]) -> Result<Vec<Stri
     Ok(names)
 }
 
-/// The longest chain of schemas from `id` that apply to one value. `None` if it is longer than `limit`.
+/// Returns the length of the longest chain of subschemas from `id` that apply to the same value. `None` if above
+/// `limit`.
 fn height(nodes: &[Node], id: Id, limit: usize, heights: &mut [Option<usize>]) -> Option<usize> {
     if heights[id].is_none() {
         let mut highest = 0;

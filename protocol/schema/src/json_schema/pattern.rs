@@ -23,7 +23,7 @@ pub(super) struct Pattern {
     pub tree: Result<Hir, &'static str>,
 }
 
-/// The patterns of one schema.
+/// The compiled regular expressions of one JSON Schema.
 #[derive(Default)]
 pub(super) struct Patterns {
     known: HashMap<String, Arc<Pattern>>,
@@ -114,7 +114,7 @@ impl Matcher<'_> {
         (0..=self.text.len()).filter(|position| self.text.is_char_boundary(*position)).collect()
     }
 
-    /// Where the matches end that start at one of `positions`.
+    /// Returns the end positions of all matches that start at one of `positions`.
     fn ends(&mut self, tree: &Hir, mut positions: Positions) -> Option<Positions> {
         self.take(1 + positions.len() / 4)?;
         let text = self.text;

@@ -9,7 +9,7 @@ use crate::{Problem, Role};
 
 const LENIENT: &str = "set compatibilityPolicy to LENIENT";
 
-/// Builds problems. Their paths are relative to the schemas that are being compared.
+/// Words the incompatibilities between two JSON Schemas. Their paths are relative to the schemas being compared.
 #[derive(Clone, Copy)]
 pub(super) struct Words(pub Role);
 

@@ -38,7 +38,7 @@ pub(super) fn append_on_one_line(text: &str, out: &mut Vec<u8>) {
     out.extend(bytes(text).filter(|(byte, is_in_string)| *is_in_string || *byte > b' ').map(|(byte, _)| byte));
 }
 
-/// Each byte of valid JSON, and whether a string is open after it.
+/// Iterates over the bytes of valid JSON, each with whether the position after it is inside a string.
 fn bytes(text: &str) -> impl Iterator<Item = (u8, bool)> {
     let mut is_in_string = false;
     let mut is_escaped = false;

@@ -10,7 +10,7 @@ use super::pattern::{self, Pattern};
 use super::values::{Types, canonical, is_multiple, short};
 use crate::{RecordError, limits};
 
-/// Why there is no verdict.
+/// Why validation stopped without deciding whether the record is valid.
 pub(super) enum Stop<'a> {
     Steps,
     Depth,
@@ -315,7 +315,7 @@ impl Failure<'_> {
     }
 }
 
-/// The path to the value at an address, and that value.
+/// Finds the JSON value at a memory address within a record, and returns it with its path.
 fn find(value: &Value, address: *const Value) -> Option<(String, &Value)> {
     match value {
         _ if ptr::eq(value, address) => Some((String::new(), value)),

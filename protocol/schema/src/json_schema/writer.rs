@@ -20,7 +20,7 @@ pub(super) struct Writer<'a> {
     pub choices: Vec<Choice<'a>>,
 }
 
-/// The branch of an `anyOf` or `oneOf` that the values take.
+/// The branch of an `anyOf` or `oneOf` in the writer's schema that is assumed during a compatibility check.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Choice<'a> {
     pub schema: Subschema<'a>,
@@ -28,7 +28,7 @@ pub(super) struct Choice<'a> {
     pub branch: usize,
 }
 
-/// A part of an object or array.
+/// A property of a JSON object or an item of an array, or a class of them, in a compatibility check.
 #[derive(Clone, Copy)]
 pub(super) enum Part<'a> {
     Property(&'a str),
@@ -85,7 +85,7 @@ impl<'a> Writer<'a> {
         self.rules().any(|(_, rule)| matches!(&rule.kind, Kind::Required(names) if names.contains(name)))
     }
 
-    /// The first `anyOf` or `oneOf` whose branch is not chosen yet.
+    /// Returns the first `anyOf` or `oneOf` of the writer's schema for which no branch has been chosen yet.
     pub(super) fn open_union(&self) -> Option<(Subschema<'a>, &'a Rule)> {
         // Unions are chosen in their order, and a choice adds schemas only at the end.
         self.rules().filter(|(_, rule)| matches!(rule.kind, Kind::AnyOf | Kind::OneOf)).nth(self.choices.len())
@@ -102,7 +102,7 @@ impl<'a> Writer<'a> {
         Ok(writer)
     }
 
-    /// All values, if an `enum` or their type lists them.
+    /// Returns all values that the writer's schema allows, if an `enum` or their type makes them enumerable.
     pub(super) fn values(&self, steps: &mut Steps) -> Result<Option<Vec<&'a Value>>, SchemaError> {
         static PLAIN: [Value; 3] = [Value::Null, Value::Bool(false), Value::Bool(true)];
         let listed = self.rules().find_map(|(_, rule)| match &rule.kind {
@@ -130,7 +130,7 @@ impl<'a> Writer<'a> {
         Ok(Some(values))
     }
 
-    /// The values of a property or item.
+    /// Returns what the writer's schema allows for one property or item.
     pub(super) fn part(&self, part: Part<'_>, steps: &mut Steps) -> Result<Writer<'a>, SchemaError> {
         steps.take(self.steps())?;
         let mut schemas = Vec::new();
@@ -145,7 +145,7 @@ impl<'a> Writer<'a> {
         Writer::any(Types::ALL).and(&schemas, steps)
     }
 
-    /// Whether no value is also one of `schema`, as far as a short search shows.
+    /// Whether no value of the writer's schema is also valid for `schema`, as far as a short search can prove.
     pub(super) fn excludes(&self, schema: Subschema<'a>, steps: &mut Steps) -> Result<bool, SchemaError> {
         Ok(!self.types.overlaps(schema.node.types) || self.and(&[schema], steps)?.is_empty(3, steps)?)
     }
@@ -189,7 +189,7 @@ impl<'a> Writer<'a> {
 }
 
 impl Part<'_> {
-    /// The schemas that a rule has for this part. `None` if that is not known.
+    /// Returns the subschemas that a rule applies to this property or item. `None` if that is not known.
     pub(super) fn schemas_in(self, rule: &Rule, steps: &mut Steps) -> Result<Option<Vec<Id>>, SchemaError> {
         let present = |id| Vec::from_iter((id != ABSENT).then_some(id));
         Ok(match (self, &rule.kind) {
@@ -213,7 +213,7 @@ impl Part<'_> {
         if let Part::Item(_) = self { Kind::UnevaluatedItems } else { Kind::UnevaluatedProperties }
     }
 
-    /// Whether any keyword may evaluate the part before the `unevaluated…` keyword of `schema` does.
+    /// Whether any keyword may evaluate this property or item before the `unevaluated…` keyword of `schema` does.
     fn may_be_evaluated(self, schema: Subschema<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
         for inner in reach(vec![schema], Kind::is_in_place, steps)? {
             for rule in &inner.node.rules {
@@ -258,7 +258,7 @@ fn with_validator<'a, T>(
     Ok(result.ok())
 }
 
-/// `starts`, and then the schemas that they lead to through rules of some kinds. Each is there once.
+/// Returns `starts` and all subschemas reachable from them through rules of certain kinds, without duplicates.
 fn reach<'a>(
     starts: Vec<Subschema<'a>>,
     follows: fn(&Kind) -> bool,

@@ -9,7 +9,7 @@ use crate::limits;
 
 const PACKED: u32 = 2;
 
-/// What a schema and its references have together.
+/// Running totals over a Protobuf schema and its references, which are checked against limits.
 #[derive(Clone, Default)]
 pub(super) struct Totals {
     extensions: usize,
@@ -59,7 +59,7 @@ pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Tot
     }
 }
 
-/// Checks what the printer and the codec rely on: that an entry has a key and a value.
+/// Checks that a Protobuf map entry message has a key and a value, which the printer and the codec rely on.
 pub(super) fn map_entry(name: &str, entry: &Message) -> Result<(), String> {
     let only_fields = entry.messages.is_empty() && entry.enums.is_empty() && entry.extension_ranges.is_empty();
     if let [key, value] = &entry.fields[..]

@@ -28,7 +28,7 @@ struct ProtobufComparison<'a> {
     old: &'a Types,
     role: Role,
     problems: Vec<Problem>,
-    /// The indexes of a new and an old message, once they have been in `pairs`.
+    /// The pairs of a new and an old message, by index, that have already been queued for comparison.
     seen: HashSet<(usize, usize)>,
     pairs: VecDeque<(usize, usize)>,
 }
@@ -224,7 +224,7 @@ fn oneof_of<'a>(message: &'a MessageType, field: &FieldType) -> Option<&'a str> 
     field.oneof.map(|index| message.oneofs[index].as_str())
 }
 
-/// Returns the parts of a name after its package, the last one first.
+/// Returns the components of a message's full name without its package, innermost first.
 fn local_name(message: &MessageType) -> impl Iterator<Item = &str> {
     message.name.rsplit('.').take(message.position.len())
 }

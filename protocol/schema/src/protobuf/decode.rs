@@ -19,7 +19,7 @@ use super::types::{FieldType, MessageType, Shape, Types};
 use super::wire::{self, Reader, Wire};
 use crate::{RecordError, limits};
 
-/// What the JSON is for.
+/// What the JSON of a decoded Protobuf record is used for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Reading,
@@ -40,7 +40,7 @@ pub(super) fn decode(types: &Types, payload: &[u8], purpose: Purpose, out: &mut 
     Ok(knows_all.get())
 }
 
-/// One occurrence of the field with this index. A field without presence also has one without a value, which comes first.
+/// One occurrence of a Protobuf field in a record. A field without presence also has a first one without a value.
 #[derive(Clone, Copy)]
 struct Entry<'a> {
     field: usize,
@@ -302,7 +302,7 @@ fn read_entries<'a>(
     Ok(entries)
 }
 
-/// Drops all of a oneof that comes before the last change to another of its fields.
+/// Discards the values of a oneof that come before the last switch to another of its fields, as the last one wins.
 fn drop_replaced(message: &MessageType, entries: &mut Vec<Entry<'_>>) {
     let mut winners = HashMap::new();
     entries.reverse();

@@ -34,11 +34,11 @@ pub(super) struct Linker<'a> {
 #[derive(Clone)]
 pub(super) struct Linked {
     pub file: File,
-    /// For each earlier file, whether importing this one makes it visible.
+    /// For each earlier file, whether importing this file also makes that one visible, as through `import public`.
     exports: Vec<bool>,
 }
 
-/// What a full name stands for, as far as the printer needs to know.
+/// The kind of Protobuf element that a full name refers to, as far as the printer needs to know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Symbol {
     MapEntry,
@@ -82,7 +82,7 @@ impl<'a> Linker<'a> {
         Ok(())
     }
 
-    /// Adds a file whose imports are there.
+    /// Adds a Protobuf file whose imports have already been added.
     pub(super) fn add(&mut self, mut file: File, checks: Checks) -> Result<(), Mistake> {
         let mut indexes = file.public_imports.iter().chain(&file.weak_imports);
         if let Some(index) = indexes.find(|&&index| file.imports.get(index as usize).is_none()) {
@@ -220,7 +220,7 @@ impl<'a> Linker<'a> {
         visible
     }
 
-    /// Returns what the library has found for each element, in the order of [`File::walk`].
+    /// Returns the names that the Protobuf compiler library resolved for each element, in the order of [`File::walk`].
     fn resolve(&mut self, file: &File) -> Result<VecDeque<Resolved>, Mistake> {
         let name = self.files.len().to_string();
         let visible = self.visible(file, 0..file.imports.len());
@@ -256,7 +256,7 @@ impl<'a> Linker<'a> {
         Ok(resolved)
     }
 
-    /// Takes over what the library has found, and notes the element's name.
+    /// Copies the resolved names into an element, and records the element's own name.
     fn update(
         &mut self,
         name: &str,
@@ -363,7 +363,7 @@ fn uses_meta(file: &mut File) -> bool {
     walked.is_ok() && used
 }
 
-/// Whether a name is among the full `names`, and stands for no other of them in a scope.
+/// Whether a name is among the full `names`, and cannot resolve to another of them from within any scope.
 fn is_only_at_root(name: &str, scope: &str, names: &HashSet<String>) -> bool {
     let mut scopes = scope.match_indices('.').map(|(end, _)| &scope[..end]).chain([scope]);
     names.contains(name) && scopes.all(|scope| !names.contains(&format!("{scope}.{name}")))

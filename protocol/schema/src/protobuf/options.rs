@@ -10,7 +10,7 @@ use super::link::{Linker, Symbol};
 use super::{literal, text};
 use crate::limits;
 
-/// One field of a message of options.
+/// One option of a Protobuf element: a field of its options message.
 pub(super) struct Setting<'a> {
     /// The option's name, which is the full name for an extension.
     pub name: String,

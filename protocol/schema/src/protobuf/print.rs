@@ -190,7 +190,7 @@ impl ProtobufPrinter<'_> {
         self.close()
     }
 
-    /// Prints one block with the first of the `extensions`, and takes those off.
+    /// Prints one `extend` block with the leading `extensions`, and removes those from the list.
     fn extend(&mut self, scope: &mut Scope<'_>, extensions: &mut &[Field]) -> Result<(), String> {
         let extendee = &extensions[0].extendee;
         self.open(&format!("extend {}", self.type_name(scope.name, extendee)))?;

@@ -50,7 +50,8 @@ impl Fault {
     }
 }
 
-/// Returns the message that a payload names, and its bytes.
+/// Reads the message indexes at the start of a Protobuf payload. Returns the message type they select, and the
+/// remaining bytes.
 pub(super) fn read_position<'a, 'b>(
     types: &'a Types,
     payload: &'b [u8],
@@ -72,7 +73,7 @@ pub(super) fn read_position<'a, 'b>(
     Ok((message, reader.0))
 }
 
-/// Reads the length of a position, or one of its indexes.
+/// Reads one number of a payload's message indexes: their count, or one index.
 fn read_number(reader: &mut Reader<'_>, limit: usize) -> Result<usize, RecordError> {
     if let Ok(zigzag) = reader.varint()
         && let Ok(number) = usize::try_from(wire::from_zigzag(zigzag))

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::check::entry_name;
 use super::descriptor::{Field, Label, MAP_ENTRY, Message, Type, join};
 
-/// Where the entries of maps stand among the nested messages of a printed text.
+/// Where the entry messages of map fields appear among the nested messages in printed `.proto` text.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Entries {
     /// Map entries stay at their indexes in the descriptor. No record names an entry, so they take these in the order
@@ -25,9 +25,9 @@ pub(super) struct Scope<'a> {
     pub printed: usize,
     /// The index in `messages` of each full name.
     indexes: HashMap<String, usize>,
-    /// From this index on, entries are printed as `map<…>`.
+    /// The index of the first nested message from which map entries are printed as `map<…>`.
     first_map: usize,
-    /// By full name, the entries whose fields are not printed yet.
+    /// The map entry messages whose fields are not printed yet, by full name.
     entries: HashMap<String, &'a Message>,
 }
 
@@ -65,7 +65,7 @@ impl<'a> Scope<'a> {
         self.indexes.get(map.full_type_name()).is_some_and(|&index| index < self.first_map)
     }
 
-    /// Takes the next message, if it can be printed as a `message` block.
+    /// Advances past the next nested message and returns it, if it can be printed as a `message` block.
     pub(super) fn next_block(&mut self) -> Option<&'a Message> {
         let message = *self.messages.get(self.printed)?;
         if self.is_map(self.printed) {
@@ -75,13 +75,13 @@ impl<'a> Scope<'a> {
         Some(message)
     }
 
-    /// Takes the message of a group.
+    /// Advances past the nested message that a `group` field defines, and returns it.
     pub(super) fn group(&mut self, field: &Field) -> Result<&'a Message, String> {
         let group = self.define(field).filter(|group| group.name.to_ascii_lowercase() == field.name);
         group.ok_or_else(|| unwritable(&join(self.name, &field.name)))
     }
 
-    /// Takes the entry of a map.
+    /// Advances past the entry message that a map field defines, and returns it.
     pub(super) fn entry(&mut self, field: &Field) -> Result<&'a Message, String> {
         let has_place = self.defined_by(field).is_none() || self.define(field).is_some();
         let is_map = has_place && field.label() == Label::Repeated && field.extendee.is_empty();
@@ -94,7 +94,7 @@ impl<'a> Scope<'a> {
         index >= self.first_map && is_entry(self.messages[index])
     }
 
-    /// Takes the next message, if the field defines it.
+    /// Advances past the next nested message, if the field defines it.
     fn define(&mut self, field: &Field) -> Option<&'a Message> {
         let index = self.defined_by(field).filter(|&index| index == self.printed)?;
         self.printed += 1;

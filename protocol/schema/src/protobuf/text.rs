@@ -16,7 +16,7 @@ pub(super) struct Prepared<'a> {
     insertions: Vec<(usize, usize)>,
 }
 
-/// The statement that a token is in, if that matters.
+/// The kind of `.proto` statement that a token is in, where that affects preprocessing.
 #[derive(Clone, Copy)]
 enum Statement {
     Other,

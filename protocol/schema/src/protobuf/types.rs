@@ -89,7 +89,7 @@ pub(super) struct FieldType {
 #[derive(Debug, PartialEq)]
 pub(super) struct EnumType {
     pub name: String,
-    /// The first name of each number.
+    /// The name of each enum number. With aliases, it is the first one.
     pub names: HashMap<i32, String>,
     pub numbers: HashMap<String, i32>,
     /// Whether the enum is closed, as in proto2, so that other numbers are not values of it.
@@ -313,7 +313,7 @@ impl EnumType {
     }
 }
 
-/// A field that waits until all types have their index.
+/// A Protobuf field whose type is resolved later, once all types have their index.
 struct Declared<'a> {
     /// The index of the message that declares the field; `None` for an extension.
     owner: Option<usize>,

@@ -17,7 +17,7 @@ pub(crate) enum Datum<'a> {
     /// A number of JSON, with all its digits.
     Decimal(String),
     Text(Cow<'a, str>),
-    /// The key of a map, which may spell a number or a boolean.
+    /// A map key as text, which may also be read as a number or a boolean.
     Key(Cow<'a, str>),
     /// A value of an enum of the schema.
     Symbol(&'a str),
@@ -29,13 +29,13 @@ pub(crate) enum Datum<'a> {
         /// The names of all fields of the schema, if a record may leave some out.
         declared: Option<&'a HashMap<String, usize>>,
     },
-    /// The form that JSON has, and another: such as a time as text and as a number.
+    /// A value with two representations, its JSON form and another: for example a time as text and as a number.
     TwoForms(Box<[Datum<'a>; 2]>),
     /// A value of a union that has several branches beside null.
     Branch {
         /// The full name of the branch's type.
         label: String,
-        /// Whether JSON names the branch.
+        /// Whether the JSON form wraps the value in an object that names the union branch.
         has_wrapper: bool,
         value: Box<Datum<'a>>,
     },
@@ -74,7 +74,7 @@ impl<'a> Datum<'a> {
         }
     }
 
-    /// Returns the first form for which `convert` has a result.
+    /// Returns the result of `convert` for the first representation of this value that it accepts.
     pub(super) fn find<'s, T>(&'s self, convert: fn(&'s Self) -> Option<T>) -> Option<T> {
         match self {
             Datum::TwoForms(forms) => forms.iter().find_map(convert),

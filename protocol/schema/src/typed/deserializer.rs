@@ -27,7 +27,7 @@ enum Fallback {
 #[derive(Clone, Copy)]
 struct DatumReader<'de> {
     datum: &'de Datum<'de>,
-    /// The name of the value's field, if the type reads it as the enum of its oneof.
+    /// The name of the value's Protobuf field, used as the variant name if the Rust type reads its oneof as an enum.
     variant: Option<&'de str>,
     fallback: Fallback,
 }

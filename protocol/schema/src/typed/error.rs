@@ -20,11 +20,11 @@ pub struct ReadError {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadErrorKind {
-    /// The record is damaged, or has a value that the type cannot hold. Others of its schema may fit.
+    /// The record is damaged, or has a value that the Rust type cannot hold. Other records of its schema may still fit.
     Record,
-    /// The type does not fit the schema.
+    /// The Rust type does not fit the schema.
     Type,
-    /// The type has other fields or symbols than the schema, so it may be that of another version.
+    /// The Rust type has other fields or enum symbols than the schema, so it may be meant for another schema version.
     Version,
 }
 

@@ -11,7 +11,8 @@ use crate::{RecordError, limits};
 /// A special position that marks a value as an enum variant, which would otherwise look like a string or a map.
 /// Serialized values have no real position.
 const VARIANT: usize = usize::MAX;
-/// How the names begin under which `serde_json` passes raw JSON and exact numbers, as a struct with one string.
+/// The prefix of the struct names with which `serde_json` passes raw JSON and exact numbers, as a struct with one
+/// string.
 const RAW_JSON: &str = "$serde_json::";
 static NULL: Json = plain(Value::Null);
 

@@ -30,7 +30,7 @@ const MISSING_THERE: &[(ApiKey, i16)] = &[
     (ApiKey::DescribeLogDirs, 0),
 ];
 
-/// A message of the other crate, with functions that hide its type.
+/// A message type of the independent Kafka protocol crate that tests compare with, behind type-erased functions.
 struct Theirs {
     versions: RangeInclusive<i16>,
     header_version: fn(i16) -> i16,

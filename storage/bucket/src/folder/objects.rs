@@ -27,7 +27,7 @@ pub struct ObjectFolder {
     swept_at: Mutex<Option<Instant>>,
 }
 
-/// A file in `.uploads`.
+/// The file of an unfinished upload, in the folder `.uploads`.
 pub struct StagedFile {
     root: PathBuf,
     path: PathBuf,
@@ -45,7 +45,7 @@ impl ObjectFolder {
         &self.root
     }
 
-    /// Checks that the folder is there, so that a missing file means a missing object.
+    /// Checks that the bucket's root folder exists, so that a missing mount is not mistaken for a missing object.
     pub fn check_mount(&self) -> io::Result<()> {
         let path = self.root.display();
         if self.root.join(UPLOADS).try_exists()? {

@@ -12,9 +12,9 @@ use crate::variables::Variables;
 pub enum Credentials {
     /// AWS's variables for keys, web identity and containers.
     Variables,
-    /// The metadata service of the host.
+    /// Credentials from the host's instance metadata service.
     Instance,
-    /// Keys that a catalog has handed out.
+    /// Access keys that a table catalog has issued.
     Keys(Keys),
 }
 

@@ -18,8 +18,8 @@ pub struct Signer {
 }
 
 impl Signer {
-    /// Creates a signer. `service` is a name such as `glue`. Without a region, AWS's variables name it. `proxy` is the
-    /// way to STS.
+    /// Creates a signer. `service` is a name such as `glue`. Without a region, AWS's variables name it. `proxy` is used
+    /// for requests to STS.
     pub fn new(
         service: &str,
         region: Option<String>,

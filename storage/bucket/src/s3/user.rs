@@ -3,9 +3,9 @@
 /// The program that sends the requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum User {
-    /// A node, which has settings.
+    /// The requests come from a broker node, which is configured by settings.
     Node,
-    /// A command, which has flags and variables.
+    /// The requests come from a CLI command, which is configured by flags and environment variables.
     Command,
 }
 

@@ -22,7 +22,8 @@ const TMPFS: i64 = 0x0102_1994;
 
 /// The first Linux version in which syncfs reports both failed write-backs and failures of the file system's own sync.
 const SYNCFS_REPORTS_ERRORS: (u32, u32) = (5, 17);
-/// ext4 and XFS, by their numbers in linux/magic.h. On overlayfs, syncfs hides failed writes, and on FUSE it may do nothing.
+/// The file systems whose `syncfs` reports write errors: ext4 and XFS, by their numbers in linux/magic.h. On overlayfs
+/// it hides failed writes, and on FUSE it may do nothing.
 const SYNCFS_IS_RELIABLE: [i64; 2] = [0xef53, 0x5846_5342];
 
 /// The number of `cachestat`, which is the same on x86-64 and ARM64.
@@ -70,7 +71,7 @@ pub(crate) fn is_surely_cached(file: &File, position: u64, length: u64) -> bool 
     answer == 0 && counts[0] == (position + length).div_ceil(page) - position / page
 }
 
-/// Has the kernel copy bytes from a map of this process, and returns their number.
+/// Copies bytes from a memory map of this process through a system call, and returns their number.
 pub(crate) fn copy_from_map(
     process: libc::pid_t,
     map: &MmapRaw,

@@ -87,7 +87,7 @@ enum Pending {
 
 /// Possible disks after a power cut at one moment.
 pub struct PowerCuts {
-    /// The disks.
+    /// One simulated disk for each possible outcome of the power cut.
     pub images: Vec<SimDisk>,
     /// Whether `images` has every state that the power cut could leave.
     pub is_complete: bool,
@@ -515,9 +515,9 @@ struct SimFile {
     world: Arc<Mutex<DiskState>>,
     id: u64,
     path: PathBuf,
-    /// Failed write-backs that this descriptor has reported.
+    /// The number of failed write-backs that this descriptor has already reported.
     known_failures: AtomicU64,
-    /// Failed write-backs of all files at the time of opening.
+    /// The number of failed write-backs of all files when this descriptor was opened.
     known_of_all: u64,
 }
 

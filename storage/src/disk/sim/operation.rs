@@ -27,7 +27,7 @@ pub enum OperationKind {
     SyncDir,
 }
 
-/// An operation.
+/// One recorded operation on the simulated disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
     /// The kind of the operation.

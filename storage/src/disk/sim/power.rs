@@ -87,8 +87,9 @@ impl<'a> UnsyncedChanges<'a> {
         self.world.after_keeping(&self.changes, &answers)
     }
 
-    /// Returns a random result. Independent choices would hardly ever keep anything whole, so the seed also picks from
-    /// other patterns: whole files, everything up to some moment, all changes but one, or only one.
+    /// Returns a random disk state after a power cut. Independent choices would hardly ever keep anything whole, so the
+    /// seed also picks from other patterns: whole files, everything up to some moment, all changes but one, or only
+    /// one.
     pub(super) fn keep_some(&self, seed: u64) -> DiskState {
         let mut random = Random(seed);
         let style = random.below(5);

@@ -25,13 +25,14 @@ const STEPS_AFTER: u64 = 12;
 /// How thorough a run is.
 #[derive(Clone, Copy)]
 pub(crate) struct Effort {
-    /// Power cuts per moment: all possible results if there are no more, else this many random ones.
+    /// Power cuts to simulate per crash point: all possible outcomes if there are at most this many, else this many
+    /// random ones.
     pub(crate) cuts: u64,
     /// Power cuts per moment for a crash during recovery.
     pub(crate) cuts_in_recovery: u64,
-    /// One image in this many has its recovery stopped at every operation.
+    /// One crash image in this many has its recovery interrupted at every operation.
     pub(crate) recoveries: u64,
-    /// One image in this many continues with a short workload, and another has its indices rebuilt.
+    /// One crash image in this many continues with a short workload, and another has its indexes rebuilt.
     pub(crate) continuations: u64,
 }
 
@@ -40,7 +41,7 @@ pub(crate) struct Effort {
 pub(crate) struct Case {
     pub(crate) seed: u64,
     pub(crate) operation: u64,
-    /// 0 is the kill; all others are power cuts.
+    /// The number of the crash image: 0 is a process kill, and all others are power cuts.
     pub(crate) image: u64,
 }
 
@@ -49,7 +50,7 @@ pub(crate) struct Case {
 pub(crate) struct Report {
     /// Crashes, each followed by a recovery.
     pub(crate) crashes: u64,
-    /// Images with different names or bytes.
+    /// Hashes of the distinct disk images after crashes.
     pub(crate) distinct: HashSet<u64>,
     /// Recoveries that were stopped.
     pub(crate) recoveries: u64,

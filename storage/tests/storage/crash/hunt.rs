@@ -12,7 +12,7 @@ use super::safety::SCHEDULES;
 const SEEDS: std::ops::Range<u64> = 0..16;
 /// Workloads to run for a mistake that a schedule catches already, to measure how good the harness is.
 const SEEDS_MORE: std::ops::Range<u64> = 0..4;
-/// Images per workload.
+/// Crash images to test per workload.
 const IMAGES: u64 = 600;
 /// The effort per workload. Few results each from many moments find more mistakes than many results from few moments.
 const EFFORT: Effort = Effort { cuts: 8, cuts_in_recovery: 3, recoveries: 20, continuations: 4 };
@@ -20,7 +20,7 @@ const EFFORT: Effort = Effort { cuts: 8, cuts_in_recovery: 3, recoveries: 20, co
 /// Which tests caught a mistake.
 struct HuntResult {
     bug: Bug,
-    /// After how many images the harness failed, and the error.
+    /// After how many crash images the harness failed, and the error.
     by_harness: Option<(u64, String)>,
     /// Schedules that failed.
     by_schedules: Vec<&'static str>,

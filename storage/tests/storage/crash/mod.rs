@@ -35,7 +35,7 @@ use workload::ACTIONS;
 /// Workloads of a normal run and of a long one.
 const SEEDS: std::ops::Range<u64> = 0..3;
 const LONG_SEEDS: std::ops::Range<u64> = 0..40;
-/// Images per workload in a plain `cargo test`, and in `tests/run`. A long run takes all.
+/// Crash images per workload in a plain `cargo test`, and in `tests/run`. A long run takes all.
 const FEW_IMAGES: u64 = 1000;
 const MANY_IMAGES: u64 = 6000;
 /// How many different images a long run must reach.

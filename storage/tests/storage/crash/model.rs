@@ -94,7 +94,7 @@ impl Model {
         self.written = self.written.min(self.flushed);
     }
 
-    /// The expected state of a log that received this one up to an entry, from a file on.
+    /// Returns the expected state of a replica that received this log by transfer, up to an entry and from a file on.
     pub(crate) fn as_of(&self, last: Index, first: Option<&TransferFile>) -> Self {
         Self {
             content: self.content[..usize::try_from(last.0).unwrap()].to_vec(),

@@ -25,10 +25,10 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 /// The isolation level at which the latest offset is the high watermark.
 const READ_UNCOMMITTED: i8 = 0;
-/// How long the source may search its remote storage for a time.
+/// How long the source cluster may search its remote storage for a timestamp, in milliseconds.
 const SEARCH_MS: i32 = 20_000;
 
-/// Returns each partition ready to be fetched, or with its failure.
+/// Checks mirrored partitions against the source before copying. Returns each one ready to fetch, or with its failure.
 pub(super) async fn check(
     shell: &Shell,
     connection: &BrokerConnection,
@@ -114,7 +114,8 @@ impl Checks<'_> {
         }
     }
 
-    /// Lets partitions without records begin at a time, or at their end if they have nothing that late.
+    /// Starts empty mirrored partitions at the source's offset for a timestamp, or at its end if no record is that
+    /// late.
     async fn skip_to(&mut self, from_ms: i64) -> highwater_client::Result<()> {
         let is_new = |following: &Following| following.position.next_offset == Offset(0);
         // The end comes first, or a record that arrives in between would be skipped.

@@ -26,11 +26,11 @@ const BY_ID: i16 = 13;
 pub(super) struct Following {
     pub(super) partition: LedPartition,
     pub(super) position: Position,
-    /// The source's log start at the checks, or the later offset at which the mirror begins.
+    /// The source's log start offset when copying began, or the later offset at which the mirror is set to begin.
     pub(super) start: Offset,
     /// The fetch offset that the source's fetch session has for this partition.
     sent: Option<Offset>,
-    /// The last response without its records, and when it was applied to the position.
+    /// The last fetch response for this partition, without its records, and when it was applied.
     pub(super) last: Option<(Fetched, Instant)>,
     /// Since when the source has reported more records without sending any.
     pub(super) stalled_since: Option<Instant>,
@@ -42,14 +42,15 @@ impl Following {
     }
 }
 
-/// The source's session. With epoch 0, the next request lists all partitions, and replaces the session.
+/// The fetch session with a source broker. With epoch 0, the next request lists all partitions and replaces the
+/// session.
 #[derive(Default)]
 pub(super) struct FetchSession {
     id: i32,
     epoch: i32,
 }
 
-/// A response, by partition.
+/// A fetch response of the source cluster, by partition.
 #[derive(Default)]
 pub(super) struct FetchAnswers {
     /// The response's partitions, by topic id, topic name and number. Either the id is nil, or the name is empty.
@@ -143,7 +144,8 @@ impl FetchAnswers {
     }
 }
 
-/// Returns the version in which to fetch these partitions. It names topics by id if the source and all of them can.
+/// Returns the Fetch version to use for these partitions. It has topic ids if the source and all the topics support
+/// them.
 pub(super) fn version<'a>(
     connection: &BrokerConnection,
     mut partitions: impl Iterator<Item = &'a LedPartition>,
@@ -176,7 +178,7 @@ fn request(max_bytes: i32) -> FetchRequest {
     FetchRequest { min_bytes: 1, max_wait_ms, max_bytes, isolation_level: READ_COMMITTED, ..FetchRequest::default() }
 }
 
-/// Adds a partition at the end. The source serves them in this order, so a topic may appear more than once.
+/// Appends a partition to a fetch request. The source serves partitions in order, so a topic may appear more than once.
 fn add(request: &mut FetchRequest, partition: &LedPartition, offset: Offset) {
     let part = FetchPartition {
         partition: partition.index,

@@ -27,7 +27,7 @@ use crate::mirror::limits::{
 /// A fetch asks for at most 1/N of its connection's memory, and 1/N of what the mirror's rate limit allows in a second.
 const FETCHES: usize = 4;
 
-/// What the links of a mirror share.
+/// State that all connections of a mirror to its source brokers share.
 pub(super) struct Shared {
     shell: Arc<Shell>,
     pub(super) source: Source,
@@ -52,7 +52,7 @@ impl Shared {
         drop(self.router.send((partition, failure)));
     }
 
-    /// Counts bytes that were asked for at some time against the rate, and returns when the link may fetch again.
+    /// Charges fetched bytes against the mirror's rate limit, and returns when the connection may fetch again.
     fn charge(&self, bytes: usize, asked_at: Instant) -> Instant {
         let Some(rate) = self.source.settings.rate else { return asked_at };
         if bytes == 0 {
@@ -102,7 +102,7 @@ struct SourceLink<'a> {
     halvings: u32,
 }
 
-/// One fetch.
+/// The state of one fetch from the source.
 struct Round {
     answers: FetchAnswers,
     asked_at: Timestamp,
@@ -188,7 +188,7 @@ impl<'a> SourceLink<'a> {
         Ok(())
     }
 
-    /// Returns this link's part of the node's memory for copied records.
+    /// Returns this source connection's share of the node's memory for mirrored records.
     fn memory(&self) -> usize {
         let Some(links) = &self.busy else { return FETCHES * MIRROR_MIN_FETCH_BYTES };
         // One reference is the shell's.

@@ -13,7 +13,7 @@ use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-/// A partition, for one term of this node and one revision of its mirror.
+/// A mirrored partition that this node leads, valid for one Raft term and one revision of the mirror.
 pub(super) struct LedPartition {
     pub(super) topic: Arc<str>,
     pub(super) index: i32,
@@ -27,11 +27,11 @@ pub(super) struct LedPartition {
     pub(super) wanted: Weak<()>,
     /// The failures since the last fetch that worked.
     pub(super) failures: u32,
-    /// Since when the source lacks the topic.
+    /// Since when the source cluster has reported that the topic does not exist.
     pub(super) gone_since: Option<Instant>,
 }
 
-/// Why a partition goes back to its router.
+/// Why copying of a mirrored partition was interrupted.
 #[derive(Clone, Debug)]
 pub(super) enum CopyFailure {
     /// The failure may be temporary.
@@ -53,7 +53,7 @@ impl LedPartition {
         self.wanted.strong_count() > 0
     }
 
-    /// Does nothing if a newer job has taken over the partition.
+    /// Sets the partition's reported copy state, unless a newer job has taken over the partition.
     pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
         if self.is_wanted() {
             self.progress.set_state(state, error);

@@ -20,15 +20,16 @@ use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::Source;
 use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
 
-/// The task for one revision of a mirror. Dropping it ends that task and its links.
+/// The task that assigns the partitions of one revision of a mirror to source connections. Dropping it ends the task
+/// and those connections.
 ///
-/// Its channels need no limits, because each partition is in one place.
+/// Its channels need no bounds, because each partition is in only one of them at a time.
 pub(super) struct Router {
     _task: OwnedTask,
     inbox: UnboundedSender<(LedPartition, Step)>,
 }
 
-/// What a partition needs next.
+/// The next step that a mirrored partition needs before it can be copied.
 pub(super) enum Step {
     /// Check whether the partition is stopped.
     Begin { is_paused: bool, forgets_failure: bool },
@@ -94,7 +95,8 @@ impl Task {
         }
     }
 
-    /// Takes the steps that need no source, and returns the partitions to route.
+    /// Runs the steps that need no request to the source. Returns the partitions whose source leader has to be looked
+    /// up.
     async fn take_local_steps(&mut self, partitions: Vec<(LedPartition, Step)>) -> Vec<LedPartition> {
         let steps =
             partitions.iter().map(|(partition, step)| local_step(&self.shell, &self.mirror.name, partition, step));
@@ -171,7 +173,7 @@ impl Task {
         );
     }
 
-    /// Shows why partitions are not copied, and lets them wait.
+    /// Reports why partitions are not being copied, and schedules their retries.
     fn note_failures(&mut self, failures: Vec<(LedPartition, CopyFailure)>) {
         let mut lasting = Vec::new();
         for (mut partition, failure) in failures.into_iter().filter(|(partition, _)| partition.is_wanted()) {

@@ -18,7 +18,8 @@ use super::partition::LedPartition;
 use super::router::{Router, Step};
 use crate::mirror::limits::MIRROR_CHECK;
 
-/// Starts and ends the copying as the image and the leaders change. All of it ends when this future is dropped.
+/// Starts and stops mirroring of partitions as the metadata and the leaders change. Dropping this future stops all of
+/// it.
 pub async fn copy_records(shell: Arc<Shell>) {
     let mut supervisor =
         RecordSupervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };

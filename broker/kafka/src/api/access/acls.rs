@@ -119,7 +119,7 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
     })
 }
 
-/// Repeats a deletion that the controller makes in parts, for as long as this node can list all that was deleted.
+/// Repeats an ACL deletion that the controller performs in parts, as long as this node can list all deleted ACLs.
 async fn delete_remaining(
     shell: &Arc<Shell>,
     request: DeleteAclsRequest,

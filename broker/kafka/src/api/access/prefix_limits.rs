@@ -20,7 +20,7 @@ use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
 
-/// Most topics that a response names as outside one bound.
+/// Maximum number of topics that a response lists as violating one limit of a prefix.
 const NAMED_TOPICS: usize = 10;
 
 pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actions: &mut Actions) -> Answer {

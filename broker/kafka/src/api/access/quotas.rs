@@ -24,10 +24,10 @@ use crate::api::request::errors::{controller_error_code, reserve_list};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-/// Which names of a type a filter finds.
+/// Which quota entities of one type a DescribeClientQuotas filter matches.
 enum NameFilter {
     Exactly(Name),
-    /// Every name, and the default.
+    /// Matches every named entity, and the default entity.
     All,
 }
 
@@ -81,7 +81,7 @@ fn entry(entity: &Entity, values: &BTreeMap<QuotaKey, Rate>) -> EntryData {
     entry
 }
 
-/// Whether an entity has all parts that a filter names, and, if the filter is strict, no others.
+/// Whether a quota entity has all components that a filter names and, if the filter is strict, no others.
 fn fits(filter: &BTreeMap<&str, NameFilter>, is_strict: bool, entity: &Entity) -> bool {
     let parts: BTreeMap<&str, &Name> = entity.parts().collect();
     for (kind, name_filter) in filter {

@@ -27,7 +27,7 @@ use crate::api::request::errors::{reserve_list, unconfirmed};
 use crate::api::request::rights::missing_right;
 use crate::api::request::{Answer, RequestContext};
 
-/// Describes all users, or those that are named. Nobody can learn more than the mechanisms and numbers of iterations.
+/// Describes the SCRAM credentials of all users, or of the named ones. Reveals only mechanisms and iteration counts.
 pub(crate) fn describe(
     context: &RequestContext,
     request: DescribeUserScramCredentialsRequest,

@@ -80,7 +80,7 @@ fn short_memory(shell: &Shell) -> Option<String> {
     ))
 }
 
-/// Warns if memory is short only together with the requests that are still arriving.
+/// Warns if memory is short only when the reservations of partly received requests are counted.
 fn promised_memory() -> Option<String> {
     let promised = memory::with_reservations();
     if !promised.is_short() {
@@ -97,7 +97,7 @@ fn promised_memory() -> Option<String> {
     ))
 }
 
-/// Warns if the node needs little itself, but others fill its container.
+/// Warns if the node uses little memory itself, but other processes use up its container's limit.
 fn shared_container(own: MemoryUse, container: MemoryUse) -> Option<String> {
     container.is_full().then(|| {
         format!(

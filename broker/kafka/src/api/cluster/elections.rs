@@ -192,7 +192,7 @@ fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election
     Ok(transfer_to(first.raft_id))
 }
 
-/// Lets each chosen replica continue alone, and waits until it leads.
+/// Runs an unclean election: makes each chosen replica the partition's only voter, and waits until it leads.
 async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Instant) {
     for LeaderTransfer { topic_id, partition, raft_id } in &chosen {
         let topic_id = Uuid::from_slice(topic_id).unwrap_or_default();

@@ -106,10 +106,10 @@ fn is_balance_due(shell: &Shell) -> bool {
         && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id))
 }
 
-/// The id of a node that is fenced, or that did not answer.
+/// The id of a node that is unavailable: fenced by the controller, or not answering.
 struct AbsentNode(i32);
 
-/// Returns what a plan starts from. With `needs_all_nodes`, it fails if the plan would leave a node out.
+/// Collects the cluster state for planning partition moves. With `needs_all_nodes`, fails if a node would be left out.
 async fn survey(shell: &Shell, needs_all_nodes: bool) -> Result<(Arc<Image>, Usage), AbsentNode> {
     // This saves the other nodes a list of all their replicas each second.
     if needs_all_nodes && let Some(fenced) = shell.image().brokers.values().find(|broker| broker.is_fenced) {

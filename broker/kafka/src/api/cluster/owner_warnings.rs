@@ -9,7 +9,7 @@ use highwater_services::security::Session;
 use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
 
-/// Most warnings of one kind.
+/// Maximum number of health warnings of one kind.
 const WARNINGS: usize = 20;
 
 /// Returns the warnings about owners. Only the controller's leader returns any, so that each shows once.

@@ -79,7 +79,7 @@ fn as_offset(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
-/// Returns the address of a member for this client. Controllers have no address of their own, so it is the broker's.
+/// Returns the address of a controller quorum member for this client. Controllers use their broker's address.
 fn node(context: &RequestContext, image: &Image, node_id: i32) -> Option<Node> {
     let listener = context.listener(image.brokers.get(&node_id)?)?;
     let listener = Listener { name: listener.name.clone(), host: listener.host.clone(), port: listener.port };

@@ -27,7 +27,7 @@ use crate::api::request::rights::missing_right;
 use crate::api::request::timeouts::{has_time, request_timeout};
 use crate::api::request::{Answer, RequestContext};
 
-/// The memory of a move in a response, before and after that is encoded.
+/// The memory of one partition reassignment in a response, counting both its decoded and its encoded form.
 const LISTED_MOVE_BYTES: usize = 256;
 
 pub(crate) fn alter(
@@ -62,7 +62,7 @@ pub(crate) fn alter(
     }))
 }
 
-/// Checks that further replicas fit into the limits of the disk, which must have been measured.
+/// Checks that the replicas which a reassignment adds fit within the disk limits. Disk use must have been measured.
 async fn check_added_replicas(shell: &Shell, request: &AlterPartitionReassignmentsRequest) -> Result<(), Rejection> {
     let image = shell.image();
     let mut growth = Vec::new();

@@ -146,7 +146,8 @@ fn overridden_bucket(shell: &Shell) -> Option<String> {
     ))
 }
 
-/// Returns what a restore or a promotion has left behind, if this node leads the controller.
+/// Returns warnings about resources that a restore or a mirror promotion did not copy, if this node leads the
+/// controller.
 fn findings(shell: &Shell) -> Vec<String> {
     if shell.node.controller().serving().is_none() {
         return Vec::new();
@@ -159,7 +160,7 @@ fn findings(shell: &Shell) -> Vec<String> {
     findings
 }
 
-/// Returns a warning for each of the first groups whose dead letters cannot be written.
+/// Returns a warning for each group whose dead letters cannot be written, up to a maximum number.
 fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
     let unwritten = shell.queues.unwritten_dead_letters.lock();
     let by_group: BTreeMap<&str, &str> =
@@ -169,7 +170,7 @@ fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
     by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
 }
 
-/// Returns a warning for each of the first queues whose unfinished records were deleted lately.
+/// Returns a warning for each queue that recently lost unfinished records to retention, up to a maximum number.
 fn retention_losses(shell: &Shell) -> Vec<String> {
     let image = shell.image();
     let mut warnings = Vec::new();
@@ -187,7 +188,7 @@ fn retention_losses(shell: &Shell) -> Vec<String> {
     warnings
 }
 
-/// Returns a warning for each of the first partitions with a batch that compaction cannot read.
+/// Returns a warning for each partition with a batch that compaction cannot read, up to a maximum number.
 fn kept_tombstones(shell: &Shell) -> Vec<String> {
     let mut warnings = Vec::new();
     for (partition, unread) in shell.node.unread_batches().into_iter().take(WARNED_PARTITIONS) {
@@ -210,7 +211,7 @@ fn kept_tombstones(shell: &Shell) -> Vec<String> {
     warnings
 }
 
-/// Returns a warning for each of the first partitions in which new producers wait.
+/// Returns a warning for each partition in which new producers have to wait, up to a maximum number.
 fn waiting_producers(shell: &Shell) -> Vec<String> {
     let warning = |partition| {
         format!(
@@ -221,14 +222,14 @@ fn waiting_producers(shell: &Shell) -> Vec<String> {
     shell.node.partitions_at_producer_limit().into_iter().take(WARNED_PARTITIONS).map(warning).collect()
 }
 
-/// Logs, once at the start, what the cluster has and this node does not enforce.
+/// Logs, once at startup, the security settings that the cluster has stored but this node does not enforce.
 pub fn log_unenforced(shell: &Shell) {
     for warning in unenforced(shell) {
         tracing::warn!("this node {warning}");
     }
 }
 
-/// Finds what a start without `--tls`, or without the right file of settings, leaves open.
+/// Finds the stored security settings that are not enforced, as after a start without `--tls` or the right config file.
 fn unenforced(shell: &Shell) -> Vec<String> {
     let config = &shell.config;
     let image = shell.image();

@@ -47,7 +47,7 @@ impl AlterRequest for AlterConfigsRequest {
         values
     }
 
-    /// Adds the owner of dead letters.
+    /// Records the requesting user as the owner of a group's dead letters, whose permissions are used to write them.
     fn prepare(rights: &Rights<'_>, resource: &mut AlterConfigsResource, _: bool) -> Result<Next, Rejection> {
         let named = resource.configs.iter().map(|config| (config.name.as_str(), config.value.as_deref()));
         // The request removes the topic, unless it names one.

@@ -32,10 +32,10 @@ pub(crate) trait AlterRequest: Send + 'static {
 
     fn name(resource: &Self::Resource) -> ResourceName;
 
-    /// Returns the settings that get a value, and with `None` those that lose theirs.
+    /// Returns the settings that the request changes, each with its new value, or `None` if it is removed.
     fn new_values(resource: &Self::Resource) -> Vec<(&str, Option<&str>)>;
 
-    /// Does this node's part for a resource that the client may change.
+    /// Does the local work for one resource of the request before it is forwarded to the controller.
     fn prepare(rights: &Rights<'_>, resource: &mut Self::Resource, validates_only: bool) -> Result<Next, Rejection>;
 
     fn for_controller(self, static_config: Arc<Settings>) -> impl TypedRequest<Request, Reply = Self::Response>;
@@ -44,7 +44,7 @@ pub(crate) trait AlterRequest: Send + 'static {
     fn response(reply: Option<Self::Response>, results: Vec<ResourceResult>) -> Self::Response;
 }
 
-/// What is left to do for a resource.
+/// What remains to do for one resource of a config change after the local checks.
 pub(crate) enum Next {
     AskController,
     Respond,

@@ -13,7 +13,7 @@ use tracing::level_filters::LevelFilter;
 
 use crate::api::request::rights::{Rights, missing_right};
 
-/// The number of the resource type, and of the source of its values.
+/// Kafka's id of the BROKER_LOGGER resource type, which is also the id of its config source.
 pub(super) const BROKER_LOGGER: i8 = 8;
 const SOURCE: i8 = 6;
 
@@ -41,7 +41,7 @@ fn entry(logger: &str) -> DescribeConfigsResourceResult {
     }
 }
 
-/// Changes all levels of a resource, or none.
+/// Changes the log levels of a broker logger resource, all or none.
 pub(super) fn alter(
     rights: &Rights<'_>,
     resource: &AlterConfigsResource,

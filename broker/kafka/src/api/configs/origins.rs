@@ -23,7 +23,7 @@ use crate::api::request::RequestContext;
 /// The ids of groups, by the partition of their coordinator.
 pub(super) type GroupsByCoordinator = BTreeMap<i32, Vec<String>>;
 
-/// The origins of groups, with `None` for those whose coordinator has not answered.
+/// Which kind of client created each share group, by group id, with `None` where the coordinator has not answered.
 #[derive(Default)]
 pub(super) struct Origins(BTreeMap<String, Option<Origin>>);
 
@@ -69,7 +69,8 @@ impl Origins {
         Self(origins)
     }
 
-    /// Returns the origin of a group. One that is no share group has Kafka's defaults.
+    /// Returns which kind of client created a group, which decides its default settings. Other groups get Kafka's
+    /// defaults.
     pub(super) fn of(&self, group: &str) -> Result<Origin, Rejection> {
         self.0.get(group).copied().unwrap_or(Some(Origin::Members)).ok_or_else(|| {
             let message =

@@ -70,7 +70,7 @@ impl PartitionLeader {
     }
 }
 
-/// Whether the node that leads a partition serves it. Of another node, this one knows only whether it is alive.
+/// Whether a partition's leader is serving it. If that is another node, this only checks that it is alive.
 fn serves(shell: &Shell, node_id: i32, topic: &Topic, partition: i32) -> bool {
     if node_id != shell.node.identity().node_id {
         return shell.node.is_reachable(node_id);

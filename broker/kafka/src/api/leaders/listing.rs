@@ -9,11 +9,11 @@ use uuid::Uuid;
 
 use crate::api::limits::FIRST_LEADER_WAIT;
 
-/// The first partition that is left out, for each topic that has one.
+/// For each topic whose new partitions are omitted from Metadata for now, the first omitted partition.
 pub(crate) struct Listing(BTreeMap<Uuid, i32>);
 
 impl Listing {
-    /// Call it after taking the image that the response describes.
+    /// Determines which partitions Metadata omits now. Call it after taking the metadata image for the response.
     pub(crate) fn now(shell: &Shell) -> Self {
         Self(shell.node.unlisted_partitions(shell.clock().now))
     }
@@ -26,7 +26,7 @@ impl Listing {
     }
 }
 
-/// Waits a moment for the new partitions of the requested topics. Returns `None` if they have none.
+/// Waits briefly for the first leaders of the requested topics' new partitions. `None` if there are no new partitions.
 pub(crate) fn first_leaders(shell: &Shell, requested: impl Iterator<Item = Uuid>) -> Option<BoxFuture<'static, ()>> {
     let now = shell.clock().now;
     let unlisted = shell.node.unlisted_partitions(now);

@@ -77,7 +77,7 @@ pub(super) async fn alter(
     if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }
 }
 
-/// Checks all that needs no connection.
+/// Validates a mirror's settings as far as possible without connecting to the source.
 fn checked(shell: &Shell, mirror: &Mirror) -> Result<Source, Rejection> {
     Edit::new(mirror, Action::Put(mirror.clone())).check(&shell.image(), shell.node.static_config())?;
     let source = Source::new(shell, mirror).map_err(invalid)?;

@@ -27,7 +27,8 @@ pub(super) struct AcknowledgedRange {
     pub(super) types: Vec<i8>,
 }
 
-/// Acknowledgements that have taken effect, and wait for their save.
+/// Share acknowledgements that were applied in memory, with a future per partition that completes when they are
+/// durable.
 pub(super) struct Acknowledgements(BTreeMap<PartitionId, BoxFuture<'static, Result<(), QueueError>>>);
 
 /// Checks who sends a request. Returns the group and the member.
@@ -69,7 +70,7 @@ pub(super) async fn leader_for(
 }
 
 impl Acknowledgements {
-    /// Settles the records of each partition, all or none. A partition may be named more than once.
+    /// Applies the acknowledgements of each partition atomically. A partition may be named more than once.
     pub(super) fn submit(
         rights: &Rights<'_>,
         session: &ShareSession,
@@ -102,7 +103,7 @@ impl Acknowledgements {
     }
 }
 
-/// Replaces the codes that Java's share consumer would take for a failure of its own.
+/// Replaces error codes that Java's share consumer would treat as its own failure.
 pub(super) fn for_share_consumer(error: QueueError) -> QueueError {
     match error.code {
         ErrorCode::GroupIdNotFound | ErrorCode::PolicyViolation => {

@@ -68,7 +68,7 @@ fn readable_topic<'a>(rights: &Rights<'a>, topic_id: Uuid) -> Result<&'a Topic, 
     Ok(topic)
 }
 
-/// Returns how long the locks of a group last, as responses say it.
+/// Returns a share group's record lock duration in milliseconds.
 fn lock_ms(context: &RequestContext, group: &str) -> i32 {
     let cluster = context.shell.node.cluster();
     let own = cluster.image.settings(ResourceType::Group, group);

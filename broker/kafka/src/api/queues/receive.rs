@@ -27,7 +27,7 @@ pub(crate) fn handle(context: &RequestContext, request: ReceiveRecordsRequest, _
     })
 }
 
-/// Checks a lock's duration.
+/// Validates the record lock duration that a request asks for.
 pub(super) fn lock_time(ms: i64) -> Result<LockTime, QueueError> {
     let allowed = QUEUE_LOCK_MS;
     match u64::try_from(ms) {

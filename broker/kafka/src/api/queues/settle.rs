@@ -21,7 +21,7 @@ use crate::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 
-/// What a request says about the records of one partition.
+/// The acknowledgements of one partition's records in a request.
 #[derive(Default)]
 struct PartitionClaims {
     /// The position of each claim in the request.
@@ -112,7 +112,8 @@ fn audit(context: &RequestContext, group: &str, detail: String) {
     context.shell.audit.record(event.with("detail", detail).with_outcome(None::<&str>));
 }
 
-/// Returns as whom the client acts. Only somebody who may change a subscription may resend or discard its records.
+/// Returns whether the client acts as a group member or for a subscription. Only a user who may change a subscription
+/// may resend or discard its records.
 fn origin(rights: &Rights<'_>, request: &SettleRecordsRequest) -> Result<Origin, QueueError> {
     let group = request.group_id.as_str();
     if rights.image.subscription(group).is_none() || !request.records.iter().all(needs_no_lock) {

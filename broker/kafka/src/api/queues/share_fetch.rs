@@ -38,7 +38,7 @@ const LASTING_ERRORS: [ErrorCode; 4] = [
 /// How long a response with only [`LASTING_ERRORS`] is delayed, so that the client does not spin.
 const LASTING_ERROR_WAIT: Duration = Duration::from_millis(100);
 
-/// A request whose acknowledgements have taken effect.
+/// A ShareFetch request whose acknowledgements have already been applied.
 struct Fetch {
     session: Arc<ShareSession>,
     acknowledgements: Acknowledgements,

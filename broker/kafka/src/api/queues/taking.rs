@@ -96,7 +96,7 @@ impl Taking<'_> {
         }
     }
 
-    /// Takes what is there now. Rights and quotas count as they are now, and before anything is locked.
+    /// Acquires the records that are available now, without waiting. Checks permissions and quotas before locking any.
     async fn take_once(&self, watch: Option<&Watch>) -> Result<Takings, QueueError> {
         let context = self.context;
         let mut takings = Takings::default();
@@ -147,7 +147,7 @@ impl Taking<'_> {
         Ok(takings)
     }
 
-    /// Returns the partitions that may have records or an error. Each call begins with another one, so that none starves.
+    /// Returns the partitions that may have records or an error. Each call starts at another one, so that none starves.
     fn worth_a_look(&self, rights: &Rights<'_>, watch: Option<&Watch>) -> Vec<PartitionId> {
         let mut partitions = Vec::new();
         for of_topic in self.partitions.chunk_by(|left, right| left.0 == right.0) {
@@ -240,7 +240,7 @@ impl Taking<'_> {
     }
 }
 
-/// Waits for the records of a queue that is loaded, or else for its load.
+/// Waits for new records in a queue or, if its state is not loaded yet, for the load to finish.
 async fn wait(EmptyQueue { queue, is_loaded }: &EmptyQueue) -> (PartitionId, Result<(), QueueError>) {
     let result = if *is_loaded { queue.wait().await } else { queue.loaded().await };
     ((queue.id.topic_id, queue.id.partition), result)

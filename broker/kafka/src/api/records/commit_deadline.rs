@@ -10,7 +10,7 @@ use uuid::Uuid;
 use crate::api::limits::OWN_WORK_MS;
 use crate::api::request::RequestContext;
 
-/// The end of a request's timeout.
+/// The time at which a request stops waiting for its records to be committed.
 #[derive(Clone, Copy)]
 pub(crate) struct CommitDeadline {
     started: Instant,

@@ -10,7 +10,7 @@ use std::cell::Cell;
 const YIELD_BYTES: usize = 512 << 10;
 
 thread_local! {
-    /// The bytes that this thread has decompressed since a batch last waited.
+    /// The bytes that this thread has decompressed since it last yielded to other tasks.
     static DECOMPRESSED_BYTES: Cell<usize> = const { Cell::new(0) };
 }
 

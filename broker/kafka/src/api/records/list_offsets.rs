@@ -236,7 +236,7 @@ fn leader_offset(
     }))
 }
 
-/// Returns the end of what the bucket has of a partition, if it has anything.
+/// Returns the offset up to which a partition is in tiered storage, if any of it is.
 fn tiered_to(partition: &dyn Partition) -> Option<Offset> {
     let manifest = partition.manifest()?;
     if manifest.rows().is_empty() { None } else { Some(manifest.tiered_to) }

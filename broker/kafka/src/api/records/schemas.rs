@@ -20,7 +20,7 @@ use crate::api::request::RequestContext;
 /// full limit.
 const FIRST_LIMIT: usize = 16 << 20;
 
-/// Whether a batch passes without slow work.
+/// Whether a batch passes schema validation without slow work, such as parsing a schema.
 pub(super) fn passes_at_once(shell: &Shell, topic: &str, config: &TopicConfig, batch: (&BatchHeader, &[u8])) -> bool {
     let rules = &config.schemas;
     let limit = config.max_decompressed_bytes.min(INFLATED_HERE);

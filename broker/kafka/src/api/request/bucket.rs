@@ -19,7 +19,7 @@ pub(crate) struct NewSetting<'a> {
     pub(crate) value: &'a str,
 }
 
-/// The test that a request needs. There is one at most, however many resources the request has.
+/// The access test of an object storage bucket that a request needs. A request has at most one, for all its resources.
 #[derive(Default)]
 pub(crate) struct BucketTest {
     choice: Option<Choice>,
@@ -69,12 +69,12 @@ impl BucketTest {
         }
     }
 
-    /// Returns the node's bucket, as the settings that were added so far would change it.
+    /// Returns the node's bucket configuration with the settings that were added so far applied.
     fn choice_so_far(&self, buckets: &Buckets) -> Choice {
         self.choice.clone().unwrap_or_else(|| buckets.choice())
     }
 
-    /// Calls `handle` after the test, or at once if there is none.
+    /// Calls `handle` after the bucket's access test, or at once if no test is needed.
     pub(crate) fn before(
         self,
         context: &RequestContext,

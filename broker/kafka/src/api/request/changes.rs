@@ -177,7 +177,7 @@ pub(crate) fn change(resource: impl Display, detail: impl Into<String>, code: Op
     Change { resource: resource.to_string(), detail: detail.into(), code }
 }
 
-/// Returns the error codes in a response by what they are about, and none without a response. Of two results for the same, the first
+/// Returns a response's error codes by resource; none without a response. For a duplicate resource, the first result
 /// counts.
 pub(crate) fn codes<'a, R, K: Ord, I: Iterator<Item = (K, i16)>>(
     response: Option<&'a R>,

@@ -37,7 +37,7 @@ use crate::api::limits::LEAST_RESPONSE_BYTES;
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {
-    /// No response. An error closes the connection: a produce with `acks=0`.
+    /// No response is sent, as for a produce with `acks=0`. An error closes the connection.
     ErrorOnly(Pin<Box<dyn Future<Output = Option<ErrorCode>> + Send>>),
     /// No response: the client has to repeat the request on a new connection.
     Reconnect,
@@ -45,9 +45,9 @@ pub(crate) enum Answer {
     Ready(Response),
     /// Slow work has to be done first. The connection's next request waits for it, so that records keep their order.
     Preparing(Pin<Box<dyn Future<Output = Answer> + Send>>),
-    /// The response is on its way.
+    /// A future for the response. Later requests of the connection may start meanwhile.
     Pending(Pin<Box<dyn Future<Output = Response> + Send>>),
-    /// The response is on its way, and no other request of this connection starts before it is ready.
+    /// A future for the response. No other request of this connection starts before it completes.
     Exclusive(Pin<Box<dyn Future<Output = Response> + Send>>),
 }
 
@@ -123,7 +123,7 @@ impl RequestContext {
         self.is_limited.then(|| Arc::clone(&self.session))
     }
 
-    /// Returns whose view a response shows, if ACLs limit what the client may see.
+    /// Returns the user for whom a response is filtered, if ACLs limit what the client may see.
     pub(crate) fn viewer(&self) -> Option<Viewer> {
         self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
     }

@@ -26,7 +26,7 @@ use super::timeouts::{has_time, request_timeout};
 /// First version whose clients know the error for too many changes of partitions.
 const DELETE_TOPICS_WITH_QUOTA: i16 = 5;
 
-/// Whether a deletion begins with a backup, where backups are on.
+/// Whether a topic gets a final backup before it is deleted, if backups are enabled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LastBackup {
     Make,

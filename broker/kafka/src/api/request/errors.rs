@@ -5,7 +5,7 @@ use highwater_node::{Partition, ReplicaError};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::memory::{self, ReservedMemory};
 
-/// Why the controller has not got a request with many items.
+/// The error message for a large request that was not passed to the controller for lack of memory.
 pub(crate) const NO_MEMORY: &str = "a node lacks the memory for this request: send smaller ones";
 
 /// Returns Kafka's error code for a replica's rejection.
@@ -49,7 +49,7 @@ pub(crate) fn unconfirmed(error: &ReplicaError) -> Rejection {
     Rejection::new(controller_error_code(error), message.to_owned())
 }
 
-/// Reserves the memory of a long list in a response. Without any, it returns a retriable rejection with this advice.
+/// Reserves memory for a long list in a response. If none is free, returns a retriable error that includes `advice`.
 pub(crate) fn reserve_list(bytes: usize, advice: &str) -> Result<ReservedMemory, Rejection> {
     memory::reserve(bytes)
         .map_err(|error| Rejection::new(ErrorCode::ThrottlingQuotaExceeded, format!("{advice} ({error})")))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Until when a connection is not read.
+/// The time until which a throttled connection is not read.
 #[derive(Default)]
 pub(crate) struct Mute(Mutex<Option<Instant>>);
 

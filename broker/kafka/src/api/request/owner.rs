@@ -20,7 +20,7 @@ impl RequestContext {
         }
     }
 
-    /// Checks that the client may do this now, and later as an owner.
+    /// Checks that the client has a permission now, and will also have it when background work later runs in its name.
     pub(crate) fn require_as_owner(&self, operation: Operation, resource: Resource<'_>) -> Result<(), Rejection> {
         let denial = || explain_denial(self.session.user(), operation, resource.kind(), resource.name());
         self.require(operation, resource).map_err(|code| Rejection::new(code, denial()))?;

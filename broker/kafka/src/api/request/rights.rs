@@ -22,7 +22,7 @@ use super::RequestContext;
 use super::context::RequestParts;
 use super::route::Needs;
 
-/// Notes in debug builds whether a request's handler has asked what the client may do.
+/// Tracks in debug builds whether a request's handler has checked the client's permissions.
 #[derive(Clone)]
 pub(crate) struct RightsChecked(Option<Arc<AtomicBool>>);
 
@@ -37,7 +37,7 @@ impl RightsChecked {
         }
     }
 
-    /// Panics if a handler responds before it has asked.
+    /// Panics if a handler responds without having checked the client's permissions.
     pub(crate) fn check(&self, key: ApiKey, needs: Needs) {
         if let Some(rights_checked) = &self.0 {
             assert!(rights_checked.load(Ordering::Relaxed) || needs.is_empty(), "{} asks for no rights", key.name());
@@ -50,7 +50,7 @@ pub(crate) fn missing_right(operation: Operation) -> String {
     format!("the client lacks the permission {operation}")
 }
 
-/// What a client may do, as of one image.
+/// A client's permissions, according to one metadata image.
 #[derive(Clone, Copy)]
 pub(crate) struct Rights<'a> {
     pub(crate) context: &'a RequestContext,
@@ -78,13 +78,13 @@ impl AllowedTopic<'_> {
 }
 
 impl RequestContext {
-    /// Returns what the client may do, for a handler that asks for many resources, or perhaps for none.
+    /// Returns the client's permissions, for a handler that checks any number of resources.
     pub(crate) fn rights<'a>(&'a self, image: &'a Image) -> Rights<'a> {
         self.rights_checked.note();
         Rights { context: self, image }
     }
 
-    /// Checks that the client may do this. The denial of something that it asked for by name is reported.
+    /// Checks that the client has a permission. A denial for a resource that the client named is logged.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         self.rights_checked.note();
         if !self.is_limited && !self.shell.config.security.reports_only {
@@ -95,7 +95,7 @@ impl RequestContext {
 }
 
 impl<'a> Rights<'a> {
-    /// Checks that the client may do this. The denial of something that it asked for by name is reported.
+    /// Checks that the client has a permission. A denial for a resource that the client named is logged.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         self.check_listed(operation, resource);
         let shell = &self.context.shell;
@@ -108,7 +108,7 @@ impl<'a> Rights<'a> {
         self.decide(operation, resource) == Access::Allowed
     }
 
-    /// Whether the client may do this with at least one topic, existing or not.
+    /// Whether the client may perform an operation on at least one topic, existing or not.
     pub(crate) fn may_with_any_topic(&self, operation: Operation) -> bool {
         let RequestParts { shell, session, .. } = &**self.context;
         !self.context.is_limited || shell.authorizer.allows_any(self.image, session, operation, ResourceType::Topic)

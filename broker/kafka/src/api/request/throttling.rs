@@ -10,8 +10,8 @@ use highwater_services::base::meters::BURST;
 use super::response::Response;
 use super::{Answer, RequestContext};
 
-/// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the
-/// debt counts for the next request.
+/// The longest time for which one response throttles a connection. Clients would give up if it were longer. The rest of
+/// the delay carries over to the next request.
 const LONGEST_MUTE: Duration = BURST;
 /// The longest time for which one response mutes a connection that exceeds its request time quota, as in Kafka.
 const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
@@ -74,7 +74,7 @@ impl RequestContext {
         Some(milliseconds(wait))
     }
 
-    /// Stops reading from the client for some time. Returns it, in ms.
+    /// Throttles the client by not reading from it for some time. Returns that time in milliseconds.
     fn slow_down(&self, key: QuotaKey, wait: Duration) -> i32 {
         if wait.is_zero() {
             return 0;
@@ -85,7 +85,7 @@ impl RequestContext {
         milliseconds(wait)
     }
 
-    /// Charges the client without slowing it down. Returns `None` if no quota applies.
+    /// Counts usage against the client's quota without throttling it. Returns `None` if no quota applies.
     fn measure(&self, key: QuotaKey, used: f64) -> Option<QuotaStanding> {
         if !self.has_quotas {
             return None;
@@ -99,7 +99,7 @@ impl RequestContext {
     }
 }
 
-/// Returns the longest time for which a quota stops a connection at once.
+/// Returns the longest time for which a quota throttles a connection in one step.
 pub(crate) fn longest_mute(key: QuotaKey) -> Duration {
     if key == QuotaKey::RequestPercentage { LONGEST_MUTE_FOR_TIME } else { LONGEST_MUTE }
 }

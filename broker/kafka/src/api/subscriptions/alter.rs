@@ -87,7 +87,7 @@ async fn operate(
     Ok(response)
 }
 
-/// Returns the next revision, once everything about it is checked.
+/// Validates a change of a push subscription, and returns the subscription's next revision.
 async fn edit(
     context: &RequestContext,
     request: &AlterSubscriptionsRequest,

@@ -25,7 +25,7 @@ use crate::api::limits::{GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
 
 /// The first version of ListGroups with the types of groups.
 const WITH_TYPES: i16 = 5;
-/// The start that stands for the position of the subscription of the same name on a mirror's source.
+/// The start position that means: continue where the subscription of the same name is on the mirror's source.
 const MIRRORED: &str = "mirrored";
 /// How far a client's clock may be ahead.
 const CLOCK_SKEW_MS: i64 = 60_000;
@@ -42,7 +42,7 @@ enum GroupLookup {
     Unavailable,
 }
 
-/// Checks the name of a new subscription, and gives the topics that `old` did not have their starts.
+/// Checks the name of a new subscription, and resolves the start offsets of the topics that `old` did not have.
 pub(super) async fn prepare(
     shell: &Arc<Shell>,
     new: &mut Subscription,

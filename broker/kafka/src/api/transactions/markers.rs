@@ -44,7 +44,7 @@ pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRe
     })
 }
 
-/// Succeeds once the producer has no open transaction in the partition.
+/// Aborts a producer's open transaction in a partition. Succeeds once there is none.
 async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i32) -> Result<(), ErrorCode> {
     let image = shell.image();
     let topic_id = image.topic(topic).map(|topic| topic.id).filter(|id| image.partition(*id, index).is_some());

@@ -118,7 +118,7 @@ struct Connection {
     large_since: Instant,
     /// The identity under which the connection gets its fair share of request memory.
     party: Party,
-    /// The right to a buffer of `WIDE_READ_BYTES`, from a large read until the buffer is freed.
+    /// The permit for a read buffer of `WIDE_READ_BYTES`, held from a large read until the buffer is freed.
     wide_reads: Option<Permit>,
     pending: VecDeque<PendingRequest>,
     /// Whether the next request found no memory. It waits until a response has been sent, which frees memory.
@@ -415,7 +415,7 @@ impl Connection {
         self.read.get(LENGTH_BYTES..).is_some_and(|frame| has_key(frame, key))
     }
 
-    /// Whether the next request belongs to a login.
+    /// Whether the next request is part of a SASL login.
     fn is_login(&self) -> bool {
         if self.login.is_some() {
             return true;
@@ -590,7 +590,8 @@ impl Connection {
         waited
     }
 
-    /// Ends a session whose client has not logged in again. What it has written is acknowledged, but it gets no more records.
+    /// Ends a session whose client has not re-authenticated in time. Its writes are still acknowledged, but it gets no
+    /// more records.
     fn expire(&mut self) {
         self.is_expired = true;
         if let Some(first_fetch) = self.pending.iter().position(|request| request.is_fetch) {

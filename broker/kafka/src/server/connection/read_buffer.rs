@@ -96,7 +96,7 @@ impl Connection {
         Ok(LENGTH_BYTES + self.announced_length()?.unwrap_or(0))
     }
 
-    /// Returns whether this connection has the right to a large buffer, or gets it now.
+    /// Returns whether this connection has a permit for a large read buffer, acquiring one if it is free.
     fn try_widen(&mut self) -> bool {
         if self.wide_reads.is_none() {
             self.wide_reads = self.shell.budget.wide_reads.try_take(self.party, 1);

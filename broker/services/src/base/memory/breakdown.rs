@@ -10,16 +10,16 @@ use parking_lot::Mutex;
 
 use crate::base::limits::BREAKDOWN_AGE;
 
-/// Something that takes memory in the container of a node.
+/// A category of memory use in a node's container.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MemoryUser {
-    /// The replicas on this node, and the list of all topics.
+    /// Memory of the replicas on this node, and of the metadata of all topics.
     Replicas,
     Segments,
     IndexRows,
-    /// Client connections with their socket buffers.
+    /// Memory of client connections, including their socket buffers.
     Connections,
-    /// Requests and responses in progress.
+    /// Memory of requests and responses in progress.
     Requests,
     State(StateKind),
     Acls,
@@ -28,11 +28,11 @@ pub enum MemoryUser {
     Settings,
     Schemas,
     BucketCache,
-    /// Records that subscriptions are about to send.
+    /// Memory of records that push subscriptions are about to send.
     Subscriptions,
-    /// Other processes of the container, and its files in memory.
+    /// Memory of the container's other processes, and of its in-memory files.
     OtherProcesses,
-    /// The measured use beyond all estimates.
+    /// Measured memory use that no estimate accounts for.
     Unknown,
 }
 
@@ -125,12 +125,12 @@ impl Breakdown {
         Self { known, unknown_bytes: used_bytes.saturating_sub(known_bytes) }
     }
 
-    /// Returns all parts with their bytes, the unknown one last.
+    /// Returns all categories of memory use with their bytes, the unknown one last.
     pub fn parts(&self) -> impl Iterator<Item = (MemoryUser, usize)> {
         self.known.iter().copied().chain([(MemoryUser::Unknown, self.unknown_bytes)])
     }
 
-    /// Returns the part that takes most.
+    /// Returns the category that uses the most memory.
     pub fn largest(&self) -> MemoryUser {
         match self.largest_known() {
             Some((user, bytes)) if bytes >= self.unknown_bytes => user,
@@ -138,7 +138,7 @@ impl Breakdown {
         }
     }
 
-    /// Names the largest part with its size, and says what to do. It reads as the end of a sentence.
+    /// Names the largest category of memory use with its size, and says what to do. Worded as the end of a sentence.
     pub fn explanation(&self) -> String {
         let largest = self.largest();
         let (known, known_bytes) = self.largest_known().unwrap_or((MemoryUser::Unknown, 0));

@@ -13,7 +13,7 @@ pub(super) enum Hierarchy {
     Version2,
 }
 
-/// A place where a hierarchy is mounted.
+/// A mount of a cgroup hierarchy.
 #[derive(Debug)]
 pub(super) struct Mount {
     pub(super) hierarchy: Hierarchy,

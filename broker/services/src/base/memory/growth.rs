@@ -21,12 +21,13 @@ pub struct Growth {
 }
 
 impl Growth {
-    /// Starts to watch. It measures nothing, so a small request costs no system call.
+    /// Starts to track the memory growth of a response. Measures nothing yet, so a small request costs no system call.
     pub fn start() -> Self {
         Self { start_bytes: PROCESS.heap_bytes.load(Ordering::Relaxed), checked_at: Instant::now(), failure: None }
     }
 
-    /// Checks that the parts so far can still be encoded. Call it before each further part. A failure is final.
+    /// Checks that there is enough memory to encode the response so far. Call it before adding each part. A failure is
+    /// final.
     pub fn check(&mut self) -> Result<(), NoMemory> {
         if self.failure.is_none() && self.checked_at.elapsed() >= GROWTH_CHECK {
             let grown_bytes = PROCESS.measure_heap().saturating_sub(self.start_bytes);

@@ -14,7 +14,7 @@ static MOUNTS: LazyLock<Vec<Mount>> = LazyLock::new(|| {
     cgroups::mounts(&mountinfo, Path::new("/sys/fs/cgroup"))
 });
 
-/// The lowest limit of the process's cgroups, or else the memory of its host.
+/// The memory limit of the process: the lowest among its cgroups, or else the memory of its host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Limit {
     pub(super) bytes: usize,
@@ -39,7 +39,7 @@ pub(super) struct Charged {
 }
 
 impl Limit {
-    /// What applies while no limit could be read.
+    /// The memory limit that applies while none could be read: unlimited.
     pub(super) const NONE: Self = Self { bytes: usize::MAX, cgroups: Vec::new() };
 
     /// Reads the limit. This fails while the process cannot open files.

@@ -23,7 +23,7 @@ pub use self::reservation::{NoMemory, Reservation, last_refusal, refuse, reserve
 use super::limits::{INODE_BYTES, LIMIT_CHECK, SOCKET_BYTES};
 use super::sockets;
 
-/// Below this limit, fixed buffers shrink no further.
+/// Fixed buffers are sized for at least this much memory, even if the limit is lower.
 const LEAST_BYTES: usize = 256 << 20;
 /// The environment variable with the memory request of a pod that has no limit. Older releases would reject a name that
 /// begins with `HIGHWATER_`.
@@ -41,11 +41,11 @@ pub enum FreePages {
     Return,
 }
 
-/// The last measurement.
+/// The last measurement of the process's memory use and limit.
 struct ProcessMemory {
     limit_bytes: AtomicUsize,
     is_in_container: AtomicBool,
-    /// What other processes and files in memory take of the same limit.
+    /// Memory that other processes and in-memory files use under the same limit.
     foreign_bytes: AtomicUsize,
     heap_bytes: AtomicUsize,
     kernel_bytes: AtomicUsize,
@@ -74,7 +74,7 @@ impl ProcessMemory {
         }
     }
 
-    /// Returns the limit, which Kubernetes and `docker update` may change at any time.
+    /// Returns the memory limit, which Kubernetes and `docker update` may change at any time.
     fn limit(&self) -> Limit {
         let (limit, read_at) = &mut *self.limit.lock();
         if read_at.elapsed() >= LIMIT_CHECK {
@@ -154,7 +154,8 @@ pub fn measure(open_files: usize) {
     }
 }
 
-/// Notes that the caller is about to use more memory. A burst of such calls measures the heap before [`measure`] would.
+/// Notes that the caller is about to allocate memory. A burst of such calls triggers a heap measurement before the next
+/// [`measure`].
 pub fn expect(bytes: usize) {
     let expected = PROCESS.expected_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
     if expected >= current().reserve_bytes() {
@@ -162,7 +163,7 @@ pub fn expect(bytes: usize) {
     }
 }
 
-/// Returns what this process uses, and what the other processes of its cgroup leave of the limit.
+/// Returns this process's memory use, and the part of the limit that other processes of its cgroup leave to it.
 pub fn current() -> MemoryUse {
     MemoryUse {
         limit_bytes: PROCESS.limit_bytes.load(Ordering::Relaxed).saturating_sub(foreign_bytes()),
@@ -170,7 +171,7 @@ pub fn current() -> MemoryUse {
     }
 }
 
-/// Returns the limit itself, and all that counts against it, as an operator sees them.
+/// Returns the container's memory limit and total use, as an operator sees them.
 pub fn of_container() -> MemoryUse {
     let limit_bytes = PROCESS.limit_bytes.load(Ordering::Relaxed);
     MemoryUse { limit_bytes, used_bytes: current().used_bytes + foreign_bytes() }

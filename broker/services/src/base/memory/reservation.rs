@@ -80,7 +80,7 @@ pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation,
     reserve(bytes)
 }
 
-/// Returns the error for a job that does not fit, and has health report it.
+/// Returns the error for a job that does not fit into memory, and records it for the health report.
 pub fn refuse(needed_bytes: usize) -> NoMemory {
     let free_bytes = current().free_for_buffers().saturating_sub(total_bytes());
     let refusal = NoMemory { needed_bytes, free_bytes, limit_bytes: of_container().limit_bytes };
@@ -88,7 +88,7 @@ pub fn refuse(needed_bytes: usize) -> NoMemory {
     refusal
 }
 
-/// Returns the last job that did not fit, if that was recent.
+/// Returns the last job that was rejected for lack of memory, if that was recent.
 pub fn last_refusal() -> Option<NoMemory> {
     let refusal = (*LAST_REFUSAL.lock())?;
     (refusal.at.elapsed() < REFUSAL_WARNING).then_some(refusal.error)

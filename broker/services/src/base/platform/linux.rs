@@ -28,7 +28,7 @@ pub fn avoid_pacing(socket: impl AsFd) -> io::Result<()> {
     Ok(choose("cubic").or_else(|_| choose("reno"))?)
 }
 
-/// Has a connection fail once sent bytes stay unacknowledged, or the peer's window stays closed, for this long.
+/// Makes a connection fail once sent bytes stay unacknowledged, or the peer's window stays closed, for this long.
 pub fn limit_retransmission(socket: impl AsFd, limit: Duration) -> io::Result<()> {
     Ok(sockopt::set_tcp_user_timeout(socket, u32::try_from(limit.as_millis()).unwrap_or(u32::MAX))?)
 }

@@ -8,13 +8,13 @@ use super::party::Party;
 use crate::base::limits::READ_BYTES;
 use crate::base::memory::Reservation;
 
-/// How long callers keep what they take of a pool.
+/// How long callers hold their permits of a resource pool.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Hold {
-    /// Callers return their amount soon, or it can be reclaimed. One party may hold the whole pool while no other
+    /// Callers return their amount soon, or it can be reclaimed. One caller may hold the whole pool while no other
     /// waits.
     Brief,
-    /// Callers may keep their amount for long, so some is left for the next caller. A party holds no more than it
+    /// Callers may keep their amount for long, so some is left for the next caller. A caller holds no more than it
     /// leaves free, and all members of a subject no more than three times that. The last tenth is for first requests.
     Long,
 }

@@ -35,14 +35,14 @@ struct NamedPool {
 pub enum Sizing {
     /// The capacity is constant.
     Fixed(usize),
-    /// Memory that its holders are about to fill. All such pools share the free memory, each up to this size.
+    /// Memory that holders are about to fill. All such pools share the free memory, each up to `full_bytes`.
     Buffers { full_bytes: usize },
     /// Buffer memory for requests and responses, whose clients are rejected if it runs out. In a container, it is
     /// limited only by the free memory, and fair shares apply only while that is short.
     Clients { full_bytes: usize },
-    /// Memory that its holders can do without. It grows until memory is short, and keeps this size in any case.
+    /// Memory for a cache. The pool grows until memory is short, and never shrinks below `least_bytes`.
     Cache { least_bytes: usize },
-    /// The part of another pool that some of its callers may have. They take from both.
+    /// Three quarters of another pool, as a limit for some of its callers. They take from both pools.
     ThreeQuartersOf(Arc<Pool>),
 }
 
@@ -107,7 +107,7 @@ impl Pools {
         }
     }
 
-    /// Returns what callers hold of a pool, and its capacity.
+    /// Returns the used amount and the capacity of the pool with this name.
     pub fn use_of(&self, name: &str) -> Option<(usize, usize)> {
         let pools = self.0.lock();
         let named = pools.iter().find(|named| named.name == name)?;

@@ -32,7 +32,7 @@ impl Party {
         [Self { subject: 0, member: 0, ..self }, Self { member: 0, ..self }, self]
     }
 
-    /// Whether this is a caller, and not the key of a higher level.
+    /// Whether this key identifies a single caller, rather than a user or subject above it in the hierarchy.
     pub(super) fn is_member(self) -> bool {
         self.member != 0
     }

@@ -19,7 +19,7 @@ pub struct Pool {
     pub(super) grants: Grants,
 }
 
-/// What the grants of a pool have to do with the node's memory.
+/// Whether and how the permits of a pool count as used memory of the node.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Grants {
     /// Whether granted bytes count as used memory until their holders have filled them.
@@ -63,7 +63,7 @@ impl Pool {
         Arc::new(Self { ledger, has_new_waiter: Notify::new(), waited: Mutex::default(), grants })
     }
 
-    /// Returns a permit for nothing, which may grow.
+    /// Returns a permit of size zero, which may grow later.
     pub fn empty(self: &Arc<Self>, party: Party) -> Permit {
         Permit { pool: Arc::clone(self), party, amount: 0, unfilled: Reservation::default() }
     }
@@ -100,8 +100,9 @@ impl Pool {
         self.ledger.lock().largest()
     }
 
-    /// Whether a request has to take its announced length before the rest of it is read. While half of the memory is free, it is
-    /// only measured as it arrives, so that slow senders keep nobody waiting for memory that they have not filled.
+    /// Whether a request must reserve memory for its announced length before the rest is read. While half of the memory
+    /// is free, only arrived bytes count, so that slow senders do not block others with memory that they have not
+    /// filled.
     pub fn counts_announced_lengths(&self) -> bool {
         !(self.grants.exceed_capacity && memory::is_half_free())
     }
@@ -215,7 +216,7 @@ impl Permit {
         self.unfilled.shrink_to(self.amount.saturating_sub(bytes));
     }
 
-    /// Takes what the ledger has granted.
+    /// Adds an amount that the pool has granted to this permit.
     fn add(&mut self, more: usize) {
         self.amount += more;
         if self.pool.grants.reserve_memory {

@@ -48,7 +48,7 @@ pub fn totals() -> SocketTotals {
     SocketTotals { count: SOCKETS.lock().len(), queued_bytes: QUEUED_BYTES.load(Ordering::Relaxed) }
 }
 
-/// Sets the budget from the free memory, and checks all buffers if that is due.
+/// Sets the budget for socket buffers from the free memory, and checks all buffers if that is due.
 pub fn fit_to_memory(memory: MemoryUse, planned_bytes: usize) {
     let SocketTotals { count, queued_bytes } = totals();
     let budget_bytes = (planned_bytes / SOCKET_BUDGET_PART).min((memory.free_for_buffers() + queued_bytes) / 2);

@@ -17,14 +17,15 @@ const LEAST_SEGMENTS: usize = 4;
 /// The kernel sizes a receive buffer for twice the bytes of a round trip, plus the overhead of their packets.
 const BUFFER_PER_PEAK: usize = 3;
 
-/// The budget, and what all buffers have of it.
+/// The memory budget for socket buffers, and how much of it they use.
 #[derive(Clone, Copy)]
 pub(super) struct Shares {
     pub(super) budget_bytes: usize,
     /// The size that each socket buffer may have without counting against the budget.
     pub(super) base_bytes: usize,
     pub(super) grown_bytes: usize,
-    /// The busy buffers that have a share, or want one. An idle buffer gives its memory up when others need it.
+    /// Number of busy socket buffers that have or want a share of the budget. Idle ones give theirs up when others need
+    /// it.
     pub(super) sharers: usize,
 }
 

@@ -17,11 +17,11 @@ pub struct Finding {
     pub name: String,
     /// A complete sentence that can be shown without the kind and the name.
     pub message: String,
-    /// The kind of the resource, if the finding says that the named resource is not copied.
+    /// The kind of the named resource, if this report says that the mirror did not copy it.
     pub left_out: Option<Holding>,
 }
 
-/// What sort of thing a finding is about. Lists have this order, which is that of the names.
+/// The kind of resource that a mirror's warning is about. Lists are sorted in this order, which is alphabetical.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FindingKind {
     Acl,
@@ -91,7 +91,8 @@ pub fn concerns_topics(name: &str, topics: &[String]) -> bool {
     topics.is_empty() || topics.iter().any(|topic| topic == name)
 }
 
-/// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
+/// The problems that one sync pass of a mirror found. Keeps the first few of each severity and kind, and counts the
+/// others.
 #[derive(Default)]
 pub struct Findings(BTreeMap<(Severity, FindingKind), FindingsOfKind>);
 

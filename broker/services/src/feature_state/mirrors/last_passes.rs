@@ -1,6 +1,8 @@
-//! The last pass over the registry before a promotion. It may outlast an attempt, so the next attempt waits for the same pass.
+//! A mirror's final copy of the schema registry before a promotion. It may outlast a promotion attempt, so the next
+//! attempt waits for the same copy.
 //!
-//! It counts only while the source has got no record since it began. Then it has all schemas that the records name.
+//! It is valid only if the source has received no record since it began. Only then does it have all schemas that the
+//! records name.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +27,7 @@ pub struct Standstill {
     pub source_ends: Vec<i64>,
 }
 
-/// How a wait for a pass has ended.
+/// The outcome of waiting for a mirror's last copy of the schema registry.
 #[derive(PartialEq, Eq, Debug)]
 pub enum PassState {
     Done,
@@ -41,7 +43,7 @@ struct LastPass {
 }
 
 impl LastPasses {
-    /// Waits for the pass of an earlier attempt, or else runs this one.
+    /// Waits for the registry copy that an earlier promotion attempt started, or else runs the given one.
     pub async fn wait(
         &self,
         mirror_id: Uuid,

@@ -28,7 +28,7 @@ pub const REGISTRY: &str = "registry";
 /// What all mirrors of a node share.
 pub struct Mirrors {
     pub guard: Arc<Guard>,
-    /// The hosts that may get tokens for IAM.
+    /// The allowlist of hosts to which IAM tokens may be sent.
     pub iam_guard: Arc<Guard>,
     pub progress: ProgressTable,
     pub last_passes: LastPasses,
@@ -36,7 +36,7 @@ pub struct Mirrors {
     pub links: Arc<()>,
     /// The rate limiter of each source registry, by its URLs. Passes, commands and readers of unknown schemas share it.
     paces: Mutex<BTreeMap<String, Arc<Pace>>>,
-    /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
+    /// The problems that each mirror's last sync passes found, by mirror id. Only the controller's leader has any.
     pub findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
     /// The schema versions that are known to be equal on both sides, for each mirror's registry.
     compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
@@ -57,7 +57,7 @@ pub enum MirrorPart {
 /// The id of a mirror, and the URLs of its registry.
 type RegistryKey = (Uuid, Option<String>);
 
-/// The versions that are known to be the same on both sides, so that each is read only once.
+/// The schema versions known to be equal in the source and the local registry, so that each is read only once.
 #[derive(Default)]
 pub struct Compared(pub Mutex<HashSet<VersionName>>);
 

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::feature_state::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
 
-/// The least lag of a new leader, which does not know yet how far the source is.
+/// The minimum lag that a new leader of a mirrored partition reports, until it knows the source's end offset.
 const FIRST_LAG_MS: i64 = 1000;
 
 /// The progress of each partition, by our topic id and its number.

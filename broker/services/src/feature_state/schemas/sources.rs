@@ -15,7 +15,7 @@ pub fn collect<'a>(registry: &'a Registry, references: &'a [Reference]) -> Resul
     walk.visit(references, 1).map(|()| walk.sources)
 }
 
-/// Returns the newest version of each name, in no order, if any name leads to several.
+/// Returns the newest version of each referenced schema name, unordered, if any name resolves to several versions.
 pub fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
     let mut by_name: HashMap<&str, (i32, &str)> = HashMap::new();
     let mut seen = HashSet::new();

@@ -17,7 +17,7 @@ use crate::read::limits::{
     REMOTE_RETRY, REMOTE_TRAILERS,
 };
 
-/// Names a block or a trailer.
+/// The cache key of a block, or of the trailer, of an object in tiered storage.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct BlockKey {
     pub(super) topic_id: Uuid,
@@ -26,14 +26,14 @@ pub(super) struct BlockKey {
     pub(super) position: u64,
 }
 
-/// What was downloaded.
+/// A downloaded part of an object in tiered storage: a block of batches, or the trailer.
 #[derive(Clone)]
 pub(super) enum Content {
     Trailer(Arc<Trailer>),
     Block(Arc<Block>),
 }
 
-/// What a reader finds.
+/// The result of a lookup in the cache of downloaded blocks.
 pub(super) enum CacheLookup {
     Ready {
         content: Content,
@@ -119,7 +119,7 @@ impl Cache {
         }
     }
 
-    /// Returns what is there, without counting as a reader.
+    /// Returns a cached block without marking it as used.
     pub(super) fn peek(&self, key: &BlockKey) -> Presence<'_> {
         match self.entries.get(key).map(|entry| &entry.state) {
             Some(DownloadState::Ready { content, .. }) => Presence::Ready(content),
@@ -183,7 +183,7 @@ impl Cache {
         true
     }
 
-    /// Removes the block that was finished first. Returns whether there was one.
+    /// Evicts the block that was read to its end longest ago. Returns whether there was one.
     pub(super) fn evict_finished(&mut self) -> bool {
         let Some(key) = self.finished.pop_front() else { return false };
         self.entries.remove(&key).is_some()
@@ -198,7 +198,7 @@ impl Cache {
         Some(matches!(entry.state, DownloadState::Ready { progress: ReadProgress::Unread, .. }))
     }
 
-    /// Frees what nobody has asked for lately.
+    /// Evicts the blocks that have not been requested recently.
     pub(super) fn expire(&mut self, now: Instant) {
         let is_crowded = self.entries.len() > REMOTE_TRAILERS;
         self.entries.retain(|_, entry| match entry.state {

@@ -35,11 +35,11 @@ pub(super) struct DownloadUsage {
     pub(super) downloads: Arc<Pool>,
     /// The memory for copies of parts of blocks in responses.
     copies: Arc<Pool>,
-    /// Is sent whenever a download ends or memory is freed.
+    /// Signalled whenever a download ends or memory is freed.
     pub(super) changed: watch::Sender<()>,
 }
 
-/// A download, apart from its reader.
+/// The parameters of a download from the bucket, independent of the reader that asked for it.
 struct Download {
     key: BlockKey,
     object: String,

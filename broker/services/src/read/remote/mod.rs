@@ -43,7 +43,7 @@ pub struct RemoteReads {
     logged_at: Mutex<Option<Instant>>,
 }
 
-/// Figures for operators.
+/// Statistics of reads from tiered storage, for metrics.
 #[derive(Clone, Debug, Default)]
 pub struct RemoteCounts {
     pub cache_bytes: usize,
@@ -216,7 +216,7 @@ impl RemoteReads {
         Ok(block)
     }
 
-    /// Returns a part, and whether it was read ahead.
+    /// Returns a block or trailer of a tiered object, and whether it was prefetched.
     fn content(self: &Arc<Self>, part: ObjectPart<'_>) -> Result<(Content, bool), Unread> {
         // The subscription comes before the look, so that a download that ends in between wakes the reader.
         let change = self.change();

@@ -11,7 +11,7 @@ const MAX_BYTES: usize = 256;
 pub enum EventKind {
     Login,
     Denied,
-    /// A denial that is not enforced yet.
+    /// ACLs would deny the request, but they are not enforced yet.
     WouldDeny,
     Change,
     Access,
@@ -47,7 +47,7 @@ impl AuditEvent {
         self
     }
 
-    /// Adds what people call the principal, if it has such a name.
+    /// Adds the principal's display name, if it has one.
     pub fn with_name(self, name: Option<&str>) -> Self {
         match name {
             Some(name) => self.with("name", name),

@@ -21,12 +21,12 @@ use crate::config::AuditSettings;
 use crate::events::inheriting;
 use crate::security::limits::{AUDIT_EVENTS, AUDIT_LINE_BYTES, AUDIT_LINES};
 
-/// Equal events within this time share a line.
+/// Identical audit events within this time are merged into one line with a count.
 const COUNTING: Duration = Duration::from_secs(60);
-/// How often lines with a count are looked for.
+/// How often the audit log checks for merged events whose line is due.
 const ROUND: Duration = Duration::from_secs(1);
 
-/// Takes events, and writes them on a thread of its own.
+/// The audit log: queues events, and writes them on its own thread.
 pub struct Audit {
     pub settings: AuditSettings,
     events: Mutex<AuditQueue>,

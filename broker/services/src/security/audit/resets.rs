@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use crate::security::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SERIES};
 
-/// Series of commits without a member.
+/// Detects offset resets among the commits that are made without group membership.
 #[derive(Default)]
 pub struct Resets {
     /// The time of the last commit and the number of commits, by a hash of connection and group.
@@ -20,7 +20,7 @@ pub struct Resets {
 }
 
 impl Resets {
-    /// Counts a commit without a member, and returns whether it is a reset.
+    /// Counts an offset commit without group membership, and returns whether it is audited as an offset reset.
     pub fn count(&self, connection: u64, group: &str) -> bool {
         let mut series = self.series.lock();
         let now = Instant::now();

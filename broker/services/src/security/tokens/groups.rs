@@ -39,7 +39,8 @@ fn read(claims: &Claims, claim: &str) -> TokenGroups {
     TokenGroups::new(names, is_incomplete)
 }
 
-/// Whether the provider says that it has left groups out. Entra ID calls them `groups` here, even if it sends them as roles.
+/// Whether a token indicates that its list of groups was left out. Entra ID calls them `groups` here, even if it sends
+/// them as roles.
 fn is_elsewhere(claims: &Claims, claim: &str) -> bool {
     let is_distributed = |name| claims.get("_claim_names").is_some_and(|names| names.get(name).is_some());
     is_distributed(claim) || is_distributed("groups") || claims.get("hasgroups").is_some_and(|has| has != false)

@@ -17,7 +17,7 @@ use crate::security::limits::KEY_WAIT;
 pub(super) struct KeyStore {
     pub(super) settings: TokenSettings,
     keys: Mutex<Arc<KeySet>>,
-    /// Shortest time between two readings because of tokens.
+    /// Minimum interval between reloads of the signing keys that tokens trigger.
     interval: Duration,
     /// Requests a refetch of the keys, because none of them has signed a token.
     read_request: Notify,
@@ -61,7 +61,7 @@ impl KeyStore {
         Arc::clone(&self.keys.lock())
     }
 
-    /// Reads the keys regularly, and when none of them has signed a token.
+    /// Reloads the identity provider's signing keys regularly, and when a token is signed by an unknown key.
     pub(super) async fn keep_current(self: Arc<Self>, proxy: Proxy) {
         let (mut retry, longest) = self.settings.retry;
         loop {

@@ -121,7 +121,7 @@ impl TokenSettings {
     }
 }
 
-/// Returns a claim that counts seconds since 1970.
+/// Returns a token claim that is a time in seconds since 1970, such as `exp`.
 fn time_claim(claims: &Claims, claim: &str) -> Result<f64, String> {
     let time = claims.get(claim).and_then(Value::as_f64);
     time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
@@ -178,7 +178,7 @@ mod tests {
             RsaPublicKeyComponents::<Vec<u8>>::from(self.rsa.public()).n
         }
 
-        /// Its keys, among others that a broker has no use for.
+        /// Returns the provider's key set, which includes keys that a broker has no use for.
         fn keys(&self) -> Value {
             let public = RsaPublicKeyComponents::<Vec<u8>>::from(self.rsa.public());
             let (n, e) = (encoded([&[0], &public.n[..]].concat()), encoded(public.e));

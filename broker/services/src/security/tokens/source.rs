@@ -13,7 +13,7 @@ use crate::config::{KeySource, TokenSettings};
 use crate::outgoing;
 use crate::security::limits::KEY_FILE_TIME;
 
-/// Returns the text that describes the keys.
+/// Reads the identity provider's signing keys, as text.
 pub(super) async fn read(settings: &TokenSettings, proxy: &Proxy) -> Result<Bytes, String> {
     match &settings.keys {
         KeySource::File(path) => {

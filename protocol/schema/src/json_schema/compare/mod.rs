@@ -154,7 +154,8 @@ impl<'a> Comparison<'a, '_> {
         if problems.is_empty() { Ok(problems) } else { self.each_branch_of_writer(writer, reader, mode, problems) }
     }
 
-    /// Tries the writer's values one by one, if it lists them.
+    /// Checks compatibility by validating each of the writer's values against the reader, if the writer enumerates
+    /// them.
     fn each_value(&mut self, writer: &Writer<'a>, reader: Subschema<'a>) -> Result<Option<Vec<Problem>>, SchemaError> {
         let Some(values) = writer.values(self.steps)? else { return Ok(None) };
         let mut problems = Vec::new();
@@ -186,7 +187,7 @@ impl<'a> Comparison<'a, '_> {
         }
     }
 
-    /// Whether a rule of the reader follows from the rules of the writer.
+    /// Whether a constraint of the reader's schema is implied by the constraints of the writer's schema.
     fn follows(
         &mut self,
         writer: &Writer<'a>,
@@ -280,7 +281,7 @@ fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
     order(&own.number, &limit.number).is_eq() || next.is_some_and(|next| limit.allows(&next.into()))
 }
 
-/// The writer's counterpart of a rule of the reader.
+/// Finds the constraint in the writer's schema that is of the same kind as one in the reader's.
 fn similar<'a>(writer: &Writer<'a>, kind: &Kind) -> Option<&'a Kind> {
     writer.rules().map(|(_, rule)| &rule.kind).find(|own| match (own, kind) {
         (Kind::Limit(own), Kind::Limit(limit)) => own.types == limit.types && own.is_upper() == limit.is_upper(),

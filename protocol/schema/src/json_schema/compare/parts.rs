@@ -67,7 +67,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(problems)
     }
 
-    /// Divides all possible properties into parts, and says of each whether both writer and rule have it by name or pattern.
+    /// Divides all possible properties into classes, and says of each whether both the writer's schema and the rule
+    /// list it by name or pattern.
     fn property_parts(
         &mut self,
         writer: &Writer<'a>,
@@ -93,7 +94,7 @@ impl<'a> Comparison<'a, '_> {
         Ok(names.chain(patterns).chain([(Part::Unnamed(None), false)]).collect())
     }
 
-    /// The schemas of the reader's rule that may apply to a part.
+    /// Returns the subschemas of a constraint in the reader's schema that may apply to a property.
     fn schemas_for_property(
         &mut self,
         writer: &Writer<'a>,
@@ -129,7 +130,7 @@ impl<'a> Comparison<'a, '_> {
         Ok(schemas)
     }
 
-    /// Whether a keyword that the reader always applies evaluates the part.
+    /// Whether a property or item is evaluated by a keyword that the reader's schema always applies.
     fn is_evaluated(&mut self, reader: Subschema<'a>, part: Part<'_>) -> Result<bool, SchemaError> {
         for (_, rule) in Writer::any(Types::ALL).and(&[reader], self.steps)?.rules() {
             if part.schemas_in(rule, self.steps)?.is_some_and(|schemas| !schemas.is_empty()) {

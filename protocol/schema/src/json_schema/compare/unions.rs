@@ -7,7 +7,8 @@ use crate::json_schema::writer::Writer;
 use crate::{Problem, SchemaError};
 
 impl<'a> Comparison<'a, '_> {
-    /// Tries again for each branch of a union of the writer, or returns `problems` if it has none.
+    /// Repeats the compatibility check for each branch of a union in the writer's schema. Returns `problems` if there
+    /// is no union.
     pub(super) fn each_branch_of_writer(
         &mut self,
         writer: &Writer<'a>,

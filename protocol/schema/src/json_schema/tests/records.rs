@@ -2,7 +2,7 @@
 
 use super::{chain, parse, quoted};
 
-/// `expected` is the start of the error, or empty.
+/// Validates a record, and asserts that the error starts with `expected`. An empty `expected` means that it is valid.
 fn check(schema: &str, record: &str, expected: &str) {
     let error = parse(schema).validate(quoted(record).as_bytes()).err().map(|error| error.0).unwrap_or_default();
     assert!(error.starts_with(&quoted(expected)) && error.is_empty() == expected.is_empty(), "{record}: {error}");

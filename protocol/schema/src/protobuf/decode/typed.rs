@@ -60,7 +60,7 @@ impl<'a> ProtobufDatums<'a> {
         Ok(datum)
     }
 
-    /// Reads a message that has no other form than its JSON.
+    /// Reads a Protobuf message that is represented only by its JSON form.
     fn as_json(&mut self, message: &MessageType, parts: &[Entry<'_>]) -> Result<Datum<'a>, Fault> {
         let mut json = Vec::new();
         let mut decoder = ProtobufDecoder {

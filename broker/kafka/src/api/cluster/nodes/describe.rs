@@ -224,7 +224,7 @@ fn describe_move(
     })
 }
 
-/// Returns the change that a partition is going through as a move.
+/// Describes a partition's ongoing change of replicas as a partition move.
 fn running(partition: &Partition) -> Move {
     let mut from = partition.reassigned_from.clone();
     if from.is_empty() {

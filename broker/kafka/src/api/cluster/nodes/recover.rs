@@ -32,7 +32,7 @@ pub(super) type StoppedReplicas = BTreeMap<(PartitionId, i32), StopCause>;
 /// Why a replica has stopped.
 #[derive(Clone, Copy)]
 pub(super) enum StopCause {
-    /// Its log differs from that of its leader.
+    /// The replica's log conflicts with its leader's.
     Conflict,
     UnusableLog,
 }
@@ -80,7 +80,7 @@ pub(super) async fn recover(
     waited
 }
 
-/// Has the controller change the partitions, each of which comes with its chosen replica.
+/// Asks the controller to change the partitions, each of which comes with its chosen replica.
 async fn change(
     shell: &Arc<Shell>,
     operation: NodeOperation,
@@ -162,12 +162,14 @@ fn check(
     Err(Rejection::new(ErrorCode::EligibleLeadersNotAvailable, reason))
 }
 
-/// Whether a partition has lost a disk in the middle of a move. Only its leader knew whether the old or the new replicas vote.
+/// Whether a partition lost a disk during a replica move. Only its leader knew whether the old or the new replicas
+/// vote.
 fn has_unknown_voters(partition: &Partition) -> bool {
     !partition.reassigned_from.is_empty() && !partition.lost.is_empty()
 }
 
-/// Whether a new replica has taken the place of the chosen one, and the partition has a leader of its new history.
+/// Whether a partition's recovery is finished: a new replica has replaced the chosen one, and a leader is elected in
+/// the new history.
 fn is_done(node: &Node, (topic_id, index): PartitionId, node_id: i32, raft_id: u64) -> bool {
     let image = node.image();
     let Some(partition) = image.partition(topic_id, index) else { return true };

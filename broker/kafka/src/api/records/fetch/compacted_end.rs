@@ -27,7 +27,8 @@ const PLACEHOLDER: &str = "0";
 pub(super) enum Cover {
     /// A commit marker of no producer, for current clients. The position of librdkafka passes only records and markers.
     Marker,
-    /// A batch whose only record lies before the requested offset. Older clients drop that record, but would deliver a marker.
+    /// A placeholder batch whose only record lies before the requested offset. Older clients drop that record, but
+    /// would deliver a marker to the application.
     Bridge,
     /// An empty batch, for a mirror. It has to see that records are missing, and compares its batches with the stored ones.
     EmptyBatch,
@@ -87,8 +88,8 @@ impl Gap {
         self.bridge(record)
     }
 
-    /// Returns a batch that spans the gap, with one record that older clients drop. It repeats a record of the log if
-    /// it can, because kafka-python 2.0 deserializes what it drops.
+    /// Builds a placeholder batch that spans offsets without records. Its one record lies before them, so older clients
+    /// drop it. It repeats a record of the log if possible, because kafka-python 2.0 deserializes what it drops.
     pub(super) fn bridge(&self, record: Option<Record>) -> Bytes {
         let record = record.unwrap_or_else(|| Record::new(Some(PLACEHOLDER), Some(PLACEHOLDER), 0));
         // kafka-go continues after the last offset of a batch only if that is not compressed.

@@ -68,7 +68,7 @@ pub(super) fn preferred_replica(
         .find(|node_id| keeps_up(shell, key, *node_id) && Arc::clone(partition).can_follower_serve(*node_id, offset))
 }
 
-/// Whether a follower may serve consumers. They return to the leader from one that lags, or is about to.
+/// Whether a follower is close enough to the leader to serve consumers. Otherwise they are sent back to the leader.
 fn keeps_up(shell: &Shell, key: &ReplicaKey, node_id: i32) -> bool {
     !shell.node.is_set_aside(node_id) && !shell.node.out_of_sync_nodes(key.topic_id, key.partition).contains(&node_id)
 }

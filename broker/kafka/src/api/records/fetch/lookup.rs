@@ -22,9 +22,9 @@ use super::follower::{ReadableView, preferred_replica, readable_view};
 use super::options::FetchOptions;
 use crate::api::request::rights::Rights;
 
-/// What becomes of the last batches of a log, if offsets without records may end it.
+/// How a fetch response ends when compaction may have removed the log's last records.
 pub(super) enum Ending {
-    /// The last batches are sent, followed by a marker.
+    /// The last batches are sent, followed by a control batch that covers the remaining offsets.
     Marker(Gap),
     /// The last batches lie before the requested offset. They only supply a record for the batch that leads an old
     /// client past the gap.
@@ -139,8 +139,9 @@ pub(super) fn find_records(
     Ok(Some(FoundRecords { records, below, ending }))
 }
 
-/// Leads a consumer past the last readable offsets, which have no records. Returns the batch to make a bridge from, or
-/// puts the whole answer into `data`. Neither ends the wait of the fetch, so a client that does not pass them does not spin.
+/// Moves a consumer past a partition's last readable offsets when they have no records. Returns the batch from which to
+/// build a placeholder batch, or puts the whole answer into `data`. Neither ends the fetch's wait, so a client that
+/// does not advance does not busy-loop.
 fn find_end(
     shell: &Shell,
     partition: &Arc<dyn Partition>,

@@ -13,7 +13,8 @@ use crate::api::request::RequestContext;
 
 /// First version in which a consumer names its rack, and may be sent to a follower.
 const KNOWS_RACKS: i16 = 11;
-/// First version whose clients all skip markers. kafka-go uses version 10, and kafka-python 2.0 version 4.
+/// First Fetch version whose clients all skip control batches. kafka-go uses version 10, and kafka-python 2.0 version
+/// 4.
 const SKIPS_MARKERS: i16 = 11;
 
 pub(super) struct FetchOptions {

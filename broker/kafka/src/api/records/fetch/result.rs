@@ -75,10 +75,10 @@ pub(super) struct FetchResult {
     /// How many partitions are unknown or forbidden. As in Kafka, the fetch still waits for the others: Java and franz-go ask again
     /// at once, for as long as a deleted topic is assigned to them.
     rejected_partitions: usize,
-    /// Partitions that were read to their end, but have acknowledged later records.
+    /// Partitions that were read to their end, but have later records that are acknowledged and not yet readable.
     pub(super) unflushed: Vec<Arc<dyn Partition>>,
     pub(super) out_of_range: Vec<Arc<dyn Partition>>,
-    /// Set if a partition waits for the bucket.
+    /// Signals the end of a download from object storage, if a partition waits for one.
     pub(super) download: Option<DownloadSignal>,
     /// When to send the response, if the fetch has no memory to wait for records. The delay keeps the consumer from
     /// spinning.
