@@ -29,9 +29,10 @@ use crate::error::{Error, Kind, Result, check_code, no_partition};
 use crate::hooks::HookList;
 use crate::property::keys;
 
-/// How long the client waits for a broker before it also turns to the others.
+/// How long the client waits for a broker's response before it also tries other brokers.
 pub(crate) const SILENT_BROKER: Duration = Duration::from_secs(1);
-/// How long it then asks a silent broker after the others. Not longer: the others may have lost the cluster.
+/// How long an unresponsive broker is asked only after the others. Not longer: the others may have lost contact with
+/// the cluster.
 const ASK_LAST: Duration = Duration::from_secs(10);
 /// How many brokers must deny that a partition exists. More than one, because a broker may be behind the others.
 const BROKERS_TO_ASK: usize = 3;
@@ -159,9 +160,9 @@ pub struct Client {
 struct ClientState {
     bootstrap: Vec<String>,
     settings: Settings,
-    /// Replaces all addresses, for a client inside a broker.
+    /// Opens connections in place of network addresses, for a client that runs inside a broker.
     connector: Option<Connector>,
-    /// The user of a token or a certificate, if a broker has said it.
+    /// The user name behind this client's token or certificate, if a broker has reported it.
     known_user: std::sync::OnceLock<String>,
     metadata: Mutex<Metadata>,
     /// Counts refreshes of the metadata, so that producers need not lock it for each record.
@@ -169,9 +170,9 @@ struct ClientState {
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
     /// When a broker last sent the client back to its bootstrap addresses. Older connections are not used again.
     rebootstrapped_at: Mutex<Option<Instant>>,
-    /// Brokers that were silent, and until when to ask them last.
+    /// Brokers that did not respond, each with the time until which it is tried last.
     silent: Mutex<HashMap<i32, Instant>>,
-    /// When each topic was last looked up because of a silent leader.
+    /// When each topic's leaders were last looked up because one did not respond.
     leader_lookups: Mutex<HashMap<String, Instant>>,
     /// For each broker, locked while a connection is opened, so that it gets only one.
     connecting: Mutex<HashMap<i32, Arc<tokio::sync::Mutex<()>>>>,
@@ -179,7 +180,7 @@ struct ClientState {
     unreachable: Mutex<BTreeSet<String>>,
     /// Default of [`crate::ProducerBuilder::create_topics`].
     creates_topics: bool,
-    /// Counts requests that any broker can handle. They go to the brokers in turn, because a broker that is cut off
+    /// Counts requests that any broker can handle. They go to the brokers round-robin, because a broker that is cut off
     /// from the others may respond with old metadata.
     next_broker: AtomicUsize,
 }
@@ -556,8 +557,8 @@ impl Client {
             return vec![home];
         }
         let mut brokers: Vec<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
-        let turn = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
-        brokers.rotate_left(turn);
+        let rotation = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
+        brokers.rotate_left(rotation);
         let silent = self.shared.silent.lock();
         let now = Instant::now();
         brokers.sort_by_key(|broker| silent.get(broker).is_some_and(|until| now < *until));

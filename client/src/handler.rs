@@ -15,8 +15,9 @@ use crate::error::{Error, Kind, Result};
 use crate::record::ConsumerRecord;
 
 const MAX_CONCURRENCY: usize = 10_000;
-/// The pause after a failed attempt doubles from the first to the longest.
+/// The backoff after a record's first failed attempt. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
+/// The longest backoff between two attempts of a record.
 const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
@@ -110,7 +111,7 @@ impl Handler {
         Attempt::Failed(error)
     }
 
-    /// A panic costs only its own attempt.
+    /// Calls the application's function within its time limit. A panic fails only this attempt.
     async fn call_and_catch(&self, record: ConsumerRecord) -> std::result::Result<(), WorkError> {
         let mut call = pin!(async { (self.call)(record).await });
         let caught = poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {
@@ -130,7 +131,7 @@ pub(crate) async fn pause_after(attempt: u32, stop: impl Future) {
     let _stopped = tokio::time::timeout(pause, stop).await;
 }
 
-/// Returns whether an error of a consumer needs a person, so that its worker ends.
+/// Returns whether a consumer's error needs an operator, so that its worker must end.
 pub(crate) fn ends_worker(error: &Error) -> bool {
     matches!(
         error.kind(),
@@ -138,7 +139,7 @@ pub(crate) fn ends_worker(error: &Error) -> bool {
     )
 }
 
-/// The error for a task of a worker that has not returned.
+/// Returns the error for a worker task that ended without a result.
 pub(crate) fn lost_task(error: JoinError) -> Error {
     Error::new(Kind::Closed, format!("a task of the worker has ended early: {error}"))
 }

@@ -29,7 +29,7 @@ pub enum DecodeError {
         count: usize,
         /// The bytes that are left.
         left: usize,
-        /// The largest number of elements that they can hold.
+        /// The largest number of elements that the remaining bytes can hold.
         most: usize,
     },
     /// Decoding the message would allocate far more memory than its size justifies.
@@ -52,7 +52,7 @@ pub enum DecodeError {
     UnknownRecordVersion {
         /// The type of the record.
         kind: i16,
-        /// The version of its value.
+        /// The version of the record's value.
         version: i16,
     },
     /// An unknown API key.
@@ -74,17 +74,17 @@ pub enum EncodeError {
     /// The version lacks a field that has a value.
     #[error("version {version} cannot carry field {field}")]
     Missing {
-        /// The field.
+        /// The name of the field that the version lacks.
         field: &'static str,
-        /// The version.
+        /// The version in which the message was to be encoded.
         version: i16,
     },
     /// The version does not allow null in this field.
     #[error("version {version} does not allow null for field {field}")]
     Null {
-        /// The field.
+        /// The name of the field that is null.
         field: &'static str,
-        /// The version.
+        /// The version in which the message was to be encoded.
         version: i16,
     },
     /// The value is longer than its length prefix allows.

@@ -1,24 +1,24 @@
 //! The names of the limits of a prefix, in AlterLimits and DescribeLimits. Any other name is that of a topic setting.
 
-/// The name of the bound for the replication factor.
+/// The name of the prefix limit on the replication factor.
 pub const REPLICAS: &str = "replicas";
 
-/// Something that all names with a prefix use up together.
+/// A resource of which all names with a prefix share a limited total.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Amount {
     /// Bytes of all replicas.
     Disk,
-    /// Partitions.
+    /// The number of partitions.
     Partitions,
     /// Bytes of schemas.
     Schemas,
 }
 
 impl Amount {
-    /// All of them.
+    /// All kinds of amount.
     pub const ALL: [Self; 3] = [Self::Disk, Self::Partitions, Self::Schemas];
 
-    /// Returns the name of its limit.
+    /// Returns the name of this amount's limit.
     pub fn name(self) -> &'static str {
         match self {
             Self::Disk => "disk",
@@ -27,7 +27,7 @@ impl Amount {
         }
     }
 
-    /// Finds one by the name of its limit.
+    /// Finds an amount by the name of its limit.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|amount| amount.name() == name)
     }
@@ -36,11 +36,11 @@ impl Amount {
 /// How close an amount is to its limit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Fullness {
-    /// There is room.
+    /// Less than 80 % are used.
     Low,
-    /// 80 % are used.
+    /// At least 80 % of the limit is used.
     Near,
-    /// 98 % are used, so that the next request may not fit.
+    /// At least 98 % of the limit is used, so the next request may not fit.
     Full,
 }
 

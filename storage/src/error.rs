@@ -14,7 +14,7 @@ pub enum StorageError {
     /// A disk operation failed.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// The operation.
+        /// The disk operation that failed.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
@@ -24,11 +24,11 @@ pub enum StorageError {
     /// Stored data fails its check.
     #[error("{} is damaged at byte {position}: {reason}", path.display())]
     Corrupt {
-        /// Which file.
+        /// The damaged file.
         path: PathBuf,
         /// The position of the damage.
         position: u64,
-        /// The reason.
+        /// What is wrong with the data.
         reason: String,
     },
     /// The caller's request does not fit the log, for instance an entry that does not follow the last one. This is a
@@ -37,7 +37,7 @@ pub enum StorageError {
     Misuse {
         /// Which log.
         log: String,
-        /// Why.
+        /// What is wrong with the request.
         reason: String,
     },
     /// The log, or the journal, is offline after an earlier failure. This process does not try again.
@@ -51,7 +51,7 @@ pub enum StorageError {
     /// The journal is on another disk, and does not fit its data directory.
     #[error("the journal {} {reason}. If that is not possible, see \"A lost journal\" in docs/operate/journal.md", path.display())]
     WrongJournal {
-        /// Its folder.
+        /// The journal's folder.
         path: PathBuf,
         /// What is wrong, and what to do.
         reason: String,
@@ -65,17 +65,17 @@ pub enum StorageError {
     /// A frame was written by a newer version.
     #[error("{} has {what} at byte {position}: start the newer version that wrote it", path.display())]
     NewerFrame {
-        /// Which file.
+        /// The file that contains the frame.
         path: PathBuf,
         /// The position of the frame.
         position: u64,
-        /// What is unknown about it.
+        /// The field whose value this version does not know.
         what: String,
     },
     /// A file has a format that this version cannot read.
     #[error("{} has format version {found}; this version reads up to {known}", path.display())]
     UnknownFormat {
-        /// Which file.
+        /// The file with the unknown format.
         path: PathBuf,
         /// The file's format version.
         found: u8,
@@ -106,8 +106,8 @@ impl StorageError {
     }
 }
 
-/// Returns `None` for records that nobody can read, which are their producer's affair. A lack of memory says nothing about
-/// them, and is an error.
+/// Maps an error about malformed records to `None`, since only their producer is at fault. A lack of memory stays an
+/// error.
 pub(crate) fn if_readable<T>(read: Result<T, RecordsError>) -> Result<Option<T>, StorageError> {
     match read {
         Err(RecordsError::NoMemory(message)) => Err(StorageError::NoMemory(message)),

@@ -1,7 +1,12 @@
-//! The segments of one log. The owner appends and trims; other threads sync it and save snapshots.
+//! One log: a sequence of segments, with a single writer.
 //!
-//! [`Log`] has one owner, which holds the lock of its replica. Readers and the flusher use [`LogHandle`] and
-//! [`crate::reader::LogReader`] and never wait for the owner.
+//! Appends must not wait for an fsync or a slow reader. So a log has three interfaces to one shared state. [`Log`]
+//! belongs to the *owner*, which holds the lock of its replica, and appends, truncates and trims. An append only writes
+//! to the page cache, and collects a [`Change`] for the next flush. [`LogHandle`] lets the flusher and maintenance sync
+//! the log, and [`crate::reader::LogReader`] reads it. Neither takes the replica's lock.
+//!
+//! Invariants: each entry is checked to continue the log in index, term and offset before it is written. After a failed
+//! write or fsync, the log is offline and accepts no more writes.
 
 mod ages;
 mod start_point;
@@ -36,9 +41,9 @@ pub use crate::snapshots::Snapshot;
 /// How much of each batch a scan returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Batches {
-    /// Only the header.
+    /// The scan returns only each batch's header.
     Headers,
-    /// All bytes, with the CRC checked.
+    /// The scan returns whole batches, with their CRC checked.
     Whole,
 }
 
@@ -47,34 +52,34 @@ pub enum Batches {
 pub enum HeaderTimestamps {
     /// A leader has compared the header's timestamp with the records.
     Checked,
-    /// The header's timestamp may be only the producer's claim, so the log reads the records.
+    /// The header's timestamp is unverified and may be wrong, so the log has to read the records.
     Claimed,
 }
 
 /// An active segment that has records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ActiveSegment {
-    /// Its length.
+    /// The segment's length in bytes.
     pub bytes: u64,
     /// The timestamp of the first batch that has one.
     pub first_timestamp: Option<Timestamp>,
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// The segment's highest timestamp, partly taken from batch headers without checking their records.
     pub max_timestamp: Option<Timestamp>,
 }
 
 impl ActiveSegment {
-    /// The milliseconds from its first timestamp to another one; 0 if it has none.
+    /// The milliseconds from the segment's first timestamp to `timestamp`; 0 if it has none.
     pub fn ms_until(&self, timestamp: Timestamp) -> i64 {
         self.first_timestamp.map_or(0, |first| timestamp.0.saturating_sub(first.0))
     }
 
-    /// The milliseconds from its first timestamp to its highest.
+    /// The milliseconds from the segment's first timestamp to its highest.
     pub fn span_ms(&self) -> i64 {
         self.max_timestamp.map_or(0, |newest| self.ms_until(newest))
     }
 }
 
-/// A log as its single owner sees it.
+/// The writing side of a log. It has a single owner, which appends, truncates and trims.
 pub struct Log {
     pub(crate) shared: Arc<SharedLog>,
     pub(crate) changes: Vec<Change>,
@@ -100,7 +105,7 @@ impl Log {
         Self { shared: Arc::new(shared), changes: Vec::new(), last }
     }
 
-    /// The same log for its next owner.
+    /// Creates a new writer for an open log whose previous owner has dropped it.
     pub(crate) fn with_new_owner(log: &LogHandle) -> Self {
         Self { shared: Arc::clone(&log.0), changes: Vec::new(), last: log.0.state.read().last }
     }
@@ -202,7 +207,7 @@ impl Log {
         })?
     }
 
-    /// The first index of the segment that has this many later ones.
+    /// Returns the first Raft index of the segment that is followed by `later_segments` others.
     pub fn first_index_before_last(&self, later_segments: usize) -> Option<Index> {
         self.shared.state.read().segments.all().iter().nth_back(later_segments).map(|segment| segment.first_index)
     }
@@ -264,7 +269,7 @@ impl Log {
         snapshots::load(self.shared.files.disk(), &self.shared.dir, at_most)
     }
 
-    /// Has the device read the end of the log if that is not in memory. The next append would wait for it.
+    /// Starts reading the last page of the log if it is not cached. The next append would otherwise wait for it.
     pub fn prefetch_end(&self) {
         let Some(segment) = self.active() else { return };
         // The append reports an error.
@@ -352,7 +357,8 @@ impl Log {
         self.push_run(segment, start, entry, next_offset, truncations);
     }
 
-    /// Extends the last change if the frame directly follows it; else starts a new one.
+    /// Adds an appended frame to the pending journal changes, extending the last change if the frame directly follows
+    /// it.
     fn push_run(&mut self, segment: &Segment, start: u64, entry: &LogEntry, next_offset: Offset, truncations: u64) {
         if let Some(Change::Append(run)) = self.changes.last_mut()
             && run.start.segment == segment.first_index
@@ -436,7 +442,7 @@ impl LogHandle {
         self.0.note_failure(done)
     }
 
-    /// Takes a step ahead of [`Self::sync`], which reports all errors.
+    /// Starts or awaits the write-back of the active segment's dirty pages. The next [`Self::sync`] reports any error.
     pub(crate) fn write_back(&self, step: WriteBack) {
         let newest = self.0.state.read().segments.active().cloned();
         if let Some(segment) = newest.filter(|segment| !segment.dirty().is_empty()) {
@@ -479,12 +485,12 @@ impl LogHandle {
         loaded.iter().for_each(|segment| segment.repair_index());
     }
 
-    /// The bytes of index rows that its active segment holds in memory.
+    /// The bytes of index rows that the log's active segment holds in memory.
     pub(crate) fn row_bytes(&self) -> usize {
         self.0.state.read().segments.active().map_or(0, |active| active.row_bytes())
     }
 
-    /// Moves the index rows of its active segment to their file, now or at the next sync.
+    /// Moves the index rows of the log's active segment to their file, now or at the next sync.
     pub(crate) fn spill_rows(&self) {
         // A log is not deleted while this is held.
         let _alone = self.0.syncing.lock();
@@ -536,7 +542,7 @@ impl LogHandle {
         self.0.state.read().unsynced()
     }
 
-    /// Notes that a record with these changes is durable.
+    /// Notes that a journal record with these changes of the log is durable.
     pub(crate) fn note_journalled(&self, changes: &[Change]) {
         let state = self.0.state.read();
         for change in changes {

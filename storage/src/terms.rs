@@ -1,5 +1,8 @@
 //! The index and offset at which each term of a log begins.
 //!
+//! Raft asks for the term of an index, and Kafka clients for the leader epoch of an offset. Terms change rarely, so a
+//! short list in memory answers both without reading the disk.
+//!
 //! Invariant: terms ascend, and so do their first indices and offsets.
 
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
@@ -11,7 +14,7 @@ pub(crate) struct TermStart {
     pub(crate) from_offset: Offset,
 }
 
-/// The first entries of a log's terms, oldest first.
+/// The first entry of each Raft term in a log, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Terms(Vec<TermStart>);
 
@@ -52,9 +55,9 @@ impl Terms {
 
     /// Returns the newest known term up to `epoch`, and the offset at which the next one begins, as KIP-279 requires.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch, end: Offset) -> Option<(LeaderEpoch, Offset)> {
-        let place = self.0.partition_point(|term| term.epoch <= epoch);
-        let known = self.0.get(place.checked_sub(1)?)?;
-        Some((known.epoch, self.0.get(place).map_or(end, |next| next.from_offset)))
+        let next_term = self.0.partition_point(|term| term.epoch <= epoch);
+        let known = self.0.get(next_term.checked_sub(1)?)?;
+        Some((known.epoch, self.0.get(next_term).map_or(end, |next| next.from_offset)))
     }
 
     /// Forgets everything before an entry. Its term begins there from now on.

@@ -15,7 +15,7 @@ use super::results::known;
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
-/// The node asks the source before it answers, for up to two minutes.
+/// Time limit for a change of a mirror. The node asks the source before it answers, for up to two minutes.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
 /// What a new mirror copies. A number is `None` if the source does not tell it, or if the mirror leaves such things out.
@@ -24,17 +24,17 @@ const TIMEOUT: Duration = Duration::from_secs(150);
 pub struct MirrorPlan {
     /// The id of the source.
     pub source_cluster_id: String,
-    /// The topics.
+    /// The topics that the mirror would copy.
     pub topics: Vec<PlannedTopic>,
-    /// The number of groups.
+    /// The number of groups that the mirror would copy.
     pub groups: Option<i64>,
-    /// The number of ACLs.
+    /// The number of ACLs that the mirror would copy.
     pub acls: Option<i64>,
-    /// The number of quotas.
+    /// The number of quotas that the mirror would copy.
     pub quotas: Option<i64>,
-    /// The number of schemas.
+    /// The number of schemas that the mirror would copy.
     pub schemas: Option<i64>,
-    /// How many bytes of topics this cluster has room for, with all their replicas.
+    /// How many bytes of topics fit into this cluster, with all their replicas.
     pub free_bytes: Option<i64>,
     /// What is not copied, and what will not work here, the most severe first.
     pub findings: Vec<MirrorFinding>,
@@ -44,27 +44,27 @@ pub struct MirrorPlan {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PlannedTopic {
-    /// Its name.
+    /// The topic's name.
     pub name: String,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     pub partitions: i32,
-    /// The offsets to copy.
+    /// The number of offsets to copy.
     pub records: Option<i64>,
     /// The bytes to copy.
     pub bytes: Option<i64>,
 }
 
-/// The result of one attempt to promote.
+/// The result of one attempt to promote mirrored topics, which makes them writable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use]
 #[non_exhaustive]
 pub struct Promotion {
     /// Whether the topics are promoted.
     pub outcome: PromotionOutcome,
-    /// Why they are not.
+    /// Why the topics are not promoted.
     pub reason: Option<String>,
-    /// The partitions that prevent it. Once it is done, all partitions: the source has records that this cluster lacks where
-    /// [`PartitionEnd::is_complete`] is false.
+    /// The partitions that prevent the promotion. Once it is done, all partitions: the source has records that this
+    /// cluster lacks where [`PartitionEnd::is_complete`] is false.
     pub ends: Vec<PartitionEnd>,
 }
 
@@ -72,7 +72,7 @@ pub struct Promotion {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum PromotionOutcome {
-    /// They accept records. In a dry run, they could be promoted now.
+    /// The topics are promoted, and accept records. In a dry run, they could be promoted now.
     Done,
     /// Records are still written to the source, or copied. Try again.
     Waiting,
@@ -80,7 +80,7 @@ pub enum PromotionOutcome {
     Stopped,
 }
 
-/// Where a partition ends on both sides.
+/// A mirrored partition's end offsets, here and at the source.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionEnd {

@@ -99,7 +99,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Logs in.
+    /// Authenticates with SASL.
     pub fn sasl(mut self, sasl: Sasl) -> Self {
         self.settings.sasl = Arc::new(sasl);
         self
@@ -151,7 +151,7 @@ impl ClientBuilder {
         Ok(self)
     }
 
-    /// Makes each connection pass a gate.
+    /// Checks each connection's address and cluster id with `gate`.
     #[doc(hidden)]
     pub fn gate(mut self, gate: Arc<Gate>) -> Self {
         self.settings.gate = Some(gate);
@@ -215,7 +215,7 @@ impl ClientBuilder {
         Ok(addresses)
     }
 
-    /// Checks the settings, and returns what connects to single addresses with them.
+    /// Checks the settings, and returns a prober that uses them to connect to single addresses.
     #[doc(hidden)]
     pub fn prober(mut self) -> Result<Prober> {
         Ok(Prober { bootstrap: self.check()?, settings: self.settings })
@@ -281,7 +281,7 @@ impl ClientBuilder {
 }
 
 impl Client {
-    /// Returns whether it was made by [`ClientBuilder::connect_through`], inside a node.
+    /// Returns whether the client was made by [`ClientBuilder::connect_through`], inside a node.
     pub(crate) fn is_embedded(&self) -> bool {
         self.shared.connector.is_some()
     }

@@ -14,7 +14,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 /// A stream to a broker that is being opened.
 pub type Opening = Pin<Box<dyn Future<Output = io::Result<Box<dyn Duplex>>> + Send>>;
 
-/// Opens streams on which the brokers know the client already.
+/// Opens already authenticated streams to brokers, for a client that runs inside a broker.
 pub struct Connector {
     /// The broker that gets all requests that any broker can handle.
     pub home: i32,
@@ -33,7 +33,7 @@ impl fmt::Debug for Connector {
 /// The addresses of a host and port that are being looked up, or why they must not be used.
 pub type Resolving = Pin<Box<dyn Future<Output = std::result::Result<Vec<SocketAddr>, String>> + Send>>;
 
-/// What each connection to another cluster has to pass.
+/// The checks of address and cluster id that each connection to another cluster has to pass.
 pub struct Gate {
     /// Returns the addresses of `host:port`. The client connects to no others.
     pub resolve: Box<dyn Fn(&str) -> Resolving + Send + Sync>,

@@ -7,7 +7,7 @@ use highwater_protocol::api::ApiKey;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// Until when a broker does not read from a connection.
+/// The time until which a broker throttles a connection, and does not read from it.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Option<Instant>>);
 
@@ -35,12 +35,12 @@ impl Throttle {
         }
     }
 
-    /// Returns the first moment from `start` on after which the broker has not throttled the connection.
+    /// Returns `start`, or the end of the broker's throttling of this connection if that is later.
     pub(crate) fn end_after(&self, start: Instant) -> Instant {
         self.0.lock().map_or(start, |until| until.max(start))
     }
 
-    /// Completes when the broker reads again.
+    /// Completes when the broker's throttling of the connection has ended.
     pub(crate) async fn pass(&self) {
         loop {
             let until = *self.0.lock();
@@ -50,8 +50,8 @@ impl Throttle {
     }
 }
 
-/// Returns the version from which the client has to wait, for the requests that producers and consumers repeat. In older ones, the
-/// broker has delayed the response instead.
+/// Returns the first version of a request in which the client, not the broker, waits out the throttle time (KIP-219).
+/// Covers only the requests that producers and consumers repeat.
 fn first_version(key: ApiKey) -> Option<i16> {
     Some(match key {
         ApiKey::Fetch => 8,

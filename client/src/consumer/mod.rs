@@ -49,7 +49,7 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Fetch {
     /// The broker waits for this many bytes before it responds (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// It waits no longer than this (`fetch.max.wait.ms`).
+    /// The longest time that the broker waits for `min_bytes` (`fetch.max.wait.ms`).
     pub max_wait: Duration,
     /// Largest response, in bytes (`fetch.max.bytes`).
     pub max_bytes: i32,
@@ -101,7 +101,7 @@ pub struct Consumer {
     /// An error to return with the next call, because records came before it.
     pending_error: Option<Error>,
     is_ended: bool,
-    /// Slots of the partitions whose records were returned since the last request for a record.
+    /// The slot numbers of the partitions whose records were returned since the application last asked for a record.
     unprocessed: Vec<usize>,
     /// Since when a group member has returned records without letting other tasks run.
     busy_since: Option<Instant>,
@@ -147,7 +147,7 @@ impl Consumer {
         let deadline = now + wait.min(MAX_DURATION);
         let mut records = Vec::new();
         // Not under the time limit, which could end meanwhile although there are records.
-        if self.take_turn_to_yield(now) {
+        if self.take_yield_due(now) {
             self.shared.note_poll(now, false);
             tokio::task::yield_now().await;
         }
@@ -277,7 +277,7 @@ impl Consumer {
         }
         let now = Instant::now();
         // Unlike waking this task directly, `yield_now` lets the runtime look at its timers and sockets first.
-        if may_yield && self.take_turn_to_yield(now) && pin!(tokio::task::yield_now()).poll(context).is_pending() {
+        if may_yield && self.take_yield_due(now) && pin!(tokio::task::yield_now()).poll(context).is_pending() {
             self.shared.note_poll(now, false);
             return Poll::Pending;
         }
@@ -288,7 +288,7 @@ impl Consumer {
     }
 
     /// Returns whether the caller must let other tasks run now.
-    fn take_turn_to_yield(&mut self, now: Instant) -> bool {
+    fn take_yield_due(&mut self, now: Instant) -> bool {
         self.busy_since.take_if(|since| now >= *since + YIELD_INTERVAL).is_some()
     }
 

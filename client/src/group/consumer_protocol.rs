@@ -23,8 +23,9 @@ use crate::fetched::partitions::ConsumerEvent;
 
 /// First version in which members choose their own id and may subscribe to a pattern.
 const VERSION: i16 = 1;
-/// Member epochs that mean leaving for good, and leaving for a restart.
+/// The member epoch with which a member leaves for good.
 const LEAVE: i32 = -1;
+/// The member epoch with which a static member leaves for a restart.
 const LEAVE_STATIC: i32 = -2;
 /// Heartbeat interval until the coordinator sets one.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
@@ -51,7 +52,7 @@ pub(super) struct ConsumerProtocolMember {
     /// A heartbeat was sent, so the coordinator may know this member.
     has_sent_heartbeat: bool,
     interval: Duration,
-    /// The error that another member uses this instance id was reported.
+    /// Whether the error that another member uses this instance id has been reported.
     has_reported_conflict: bool,
 }
 

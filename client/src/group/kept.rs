@@ -13,14 +13,14 @@ use super::offsets::TIMEOUT;
 use super::{Assignor, Group, PartitionSet, TopicPartition};
 use crate::fetched::partitions::PartitionState;
 
-/// How long the whole group waits for the calls of a worker.
+/// How long a rebalance waits for the running handler calls of a worker.
 const CALL_GRACE: Duration = Duration::from_secs(3);
 const CALL_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Asks a worker to start no more calls for these partitions.
 pub(crate) struct DrainRequest {
     pub(crate) partitions: Vec<TopicPartition>,
-    /// Gets those with calls that the group still has to wait for.
+    /// Receives those of the partitions that have calls which the group still has to wait for.
     pub(crate) busy: oneshot::Sender<PartitionSet>,
 }
 
@@ -30,7 +30,7 @@ impl Group {
         states.iter().filter(|state| state.is_owned && !state.is_active).map(PartitionState::name).collect()
     }
 
-    /// Revokes partitions, but keeps those with long calls. Returns the revoked ones.
+    /// Revokes partitions, except those with long-running handler calls. Returns the revoked ones.
     pub(super) async fn revoke_or_keep(self: &Arc<Self>, partitions: &PartitionSet) -> PartitionSet {
         let kept_before = self.kept();
         self.stop_delivery(partitions);
@@ -56,7 +56,8 @@ impl Group {
         self.drain(&kept).await != kept
     }
 
-    /// Returns the partitions to keep among these.
+    /// Asks the worker to finish its calls for these partitions, and returns those whose calls take too long to revoke
+    /// them now.
     async fn drain(&self, partitions: &PartitionSet) -> PartitionSet {
         let Some(worker) = &self.settings.worker else { return PartitionSet::new() };
         if partitions.is_empty() || !self.settings.assignors.contains(&Assignor::CooperativeSticky) {

@@ -101,10 +101,10 @@ struct Queues(BTreeMap<String, TopicQueues>);
 
 #[derive(Debug)]
 struct TopicQueues {
-    /// A version of the client's metadata, and the number of partitions in it.
+    /// The topic's number of partitions, with the version of the metadata that it comes from.
     partitions: Option<(u64, i32)>,
     sticky: Sticky,
-    /// By partition. Only those that got a record have a queue.
+    /// The topic's queues, indexed by partition. Only partitions that got a record have one.
     queues: Vec<Option<Box<(NamedPartition, PartitionQueue)>>>,
 }
 
@@ -158,12 +158,17 @@ impl ProducerIdentity {
 }
 
 impl Accumulator {
-    /// Finished batches give their bytes back to `room`.
-    pub(crate) fn new(settings: BatchSettings, room: Arc<Semaphore>, has_hooks: bool) -> Self {
+    /// Creates empty queues. Finished batches return their bytes to `buffer_space`.
+    pub(crate) fn new(settings: BatchSettings, buffer_space: Arc<Semaphore>, has_hooks: bool) -> Self {
         Self {
             settings,
             queues: Queues::default(),
-            ledger: Ledger { room, finished: has_hooks.then(Vec::new), failures: None, losses: Losses::default() },
+            ledger: Ledger {
+                buffer_space,
+                finished: has_hooks.then(Vec::new),
+                failures: None,
+                losses: Losses::default(),
+            },
             buffers: Buffers::default(),
             next_batch: 0,
             identity: None,
@@ -188,7 +193,7 @@ impl Accumulator {
     }
 
     /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
-    /// ready batches. Unless this fails, the batch takes over the record's size from the buffer's room.
+    /// ready batches. Unless this fails, the batch takes over the record's size in the buffer.
     ///
     /// A record without a key goes to a partition that `is_suitable`, if there is one.
     /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
@@ -250,7 +255,7 @@ impl Accumulator {
             .collect()
     }
 
-    /// Lets all batches be sent without lingering. Returns whether that is news to the sender.
+    /// Lets all batches be sent without lingering. Returns whether the sender has to be woken.
     pub(crate) fn hurry(&mut self) -> bool {
         let mut is_news = false;
         for queue in self.queues.values_mut() {
@@ -381,7 +386,7 @@ impl Accumulator {
         Some(OutgoingBatch { number: batch.number, contents, producer: queue.identity.zip(batch.sequence) })
     }
 
-    /// Keeps the bytes of a batch in flight, for a retry.
+    /// Stores the encoded bytes of a batch in flight, for a retry.
     pub(crate) fn keep(&mut self, target: &NamedPartition, number: u64, bytes: Bytes) {
         if let Some(batch) = self.queues.get_mut(target).and_then(|queue| queue.batch(number)) {
             batch.contents = Contents::Sealed(bytes);
@@ -682,7 +687,7 @@ impl PartitionQueue {
         batch.is_closed && self.is_last_the_next()
     }
 
-    /// Returns whether no batch waits directly before the last one. Otherwise the sender comes back for that one.
+    /// Whether the last batch is the next to be sent, because no batch waits directly before it.
     fn is_last_the_next(&self) -> bool {
         self.batches.iter().nth_back(1).is_none_or(|before| before.state != State::Waiting)
     }

@@ -32,7 +32,7 @@ pub struct Delivery {
     timestamp: i64,
 }
 
-/// A batch's duty to give its records a result. If it is dropped without one, they fail.
+/// The sending side of a batch's result, which all its records share. If it is dropped without a result, they fail.
 #[derive(Debug, Default)]
 pub(super) struct Promise(Arc<BatchReceipt>);
 
@@ -45,7 +45,7 @@ pub(super) enum BatchResult {
         log_append_time: i64,
     },
     Failed(Error),
-    /// Two batches have replaced it. The first has `at` records.
+    /// The batch was split into two. The first has `at` records.
     Split {
         at: u32,
         halves: [Arc<BatchReceipt>; 2],
@@ -55,7 +55,7 @@ pub(super) enum BatchResult {
 #[derive(Debug, Default)]
 pub(super) struct BatchReceipt {
     result: OnceLock<BatchResult>,
-    /// At most one for each record.
+    /// The wakers of the records' futures, at most one for each record.
     wakers: Mutex<Vec<Waker>>,
 }
 
@@ -64,14 +64,14 @@ impl Promise {
         Delivery { receipt: Arc::clone(&self.0), index, waker: None, timestamp }
     }
 
-    /// Sets the result, unless there is one.
+    /// Sets the batch's result, unless it already has one.
     pub(super) fn keep(&self, result: impl FnOnce() -> BatchResult) {
         self.0.result.get_or_init(result);
         let wakers = std::mem::take(&mut *self.0.wakers.lock());
         wakers.into_iter().for_each(Waker::wake);
     }
 
-    /// Leaves the first `at` records to one batch, and the others to another.
+    /// Splits the pending result when a batch is split: the first `at` records go to one batch, the others to another.
     pub(super) fn split(&self, at: u32, halves: [&Self; 2]) {
         self.keep(|| BatchResult::Split { at, halves: halves.map(|half| Arc::clone(&half.0)) });
     }

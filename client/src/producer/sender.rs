@@ -33,7 +33,7 @@ use crate::stall::Stall;
 pub(crate) struct ProducerShared {
     pub(crate) accumulator: Mutex<Accumulator>,
     /// The free bytes of the buffer.
-    pub(crate) room: Arc<Semaphore>,
+    pub(crate) buffer_space: Arc<Semaphore>,
     pub(crate) wake: Notify,
     pub(crate) closing: AtomicBool,
     pub(crate) ended: tokio::sync::watch::Sender<bool>,
@@ -120,7 +120,7 @@ struct SentBatches {
 }
 
 impl SentBatches {
-    /// Waits for the end of the request, unless the leader is silent and gets replaced.
+    /// Waits for the produce response, unless the leader does not respond and is replaced.
     async fn wait_for<T>(&self, end: impl Future<Output = Result<T>>) -> Result<T> {
         let partitions = || self.ids.iter().map(|(partition, _)| partition.clone()).collect();
         let result = self.client.unless_leader_changes(self.leader, Duration::ZERO, partitions, end).await;
@@ -137,9 +137,9 @@ pub(crate) struct Sender {
     pub(crate) shared: Arc<ProducerShared>,
     pub(crate) requests: RequestSettings,
     batch_settings: BatchSettings,
-    /// For compressed batches.
+    /// Reusable buffers for compressed batches.
     buffers: Buffers,
-    /// Only a transactional producer has one.
+    /// The state of transactions. Only a transactional producer has one.
     session: Option<Arc<Session>>,
     is_adding_partitions: bool,
     tasks: JoinSet<SenderEvent>,
@@ -224,7 +224,8 @@ impl Sender {
         self.shared.ended.send_replace(true);
     }
 
-    /// Batches also wait without a request of their own: for a connection, or behind other partitions.
+    /// Refreshes the metadata of topics with overdue batches, and warns of a long wait. Such batches may have no
+    /// request that could time out: they wait for a connection, or behind other partitions.
     fn check_late_batches(&mut self, now: Instant) {
         self.next_check = now + SILENT_BROKER;
         self.stale_topics.extend(self.shared.accumulator.lock().take_late_topics(now));

@@ -21,12 +21,12 @@ use crate::property::MAX_DURATION;
 
 /// Longest wait with the same metadata. New partitions are noticed after it.
 const LONGEST_WAIT: Duration = Duration::from_secs(10);
-/// Pause before waiting again at a leader whose records went to other workers.
+/// Pause before waiting again at a leader whose records were taken by other workers.
 const MISS_PAUSE: Duration = Duration::from_millis(5);
-/// Once it holds records, a receive turns to further leaders for this long.
+/// Once a receive call has records, it keeps asking further leaders for this long.
 const FILL_TIME: Duration = Duration::from_millis(250);
 
-/// What to receive.
+/// The options of a receive call on a queue: topics, limits and wait time.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Receive {
@@ -78,9 +78,9 @@ struct Leader {
 struct Round {
     topics: Vec<Arc<Topic>>,
     received: Received,
-    /// Whether those records have failed often, so that no others may join them.
+    /// Whether the received records have failed so often that no others may be delivered with them.
     is_isolated: bool,
-    /// The first error, or the first that will not pass.
+    /// The first error, or the first one that a retry will not solve.
     failure: Option<Error>,
 }
 
@@ -140,12 +140,12 @@ impl Queue {
         self.run_rounds(wanted, &line, deadline, stop).await
     }
 
-    /// Takes what is there. Errors are left to the rounds that follow.
+    /// Locks the records that are available now, without waiting. Errors are left to later attempts.
     async fn take_now(&self, wanted: &Receive) -> Option<Received> {
         let topics = timeout(FILL_TIME, self.topics_by_name(&wanted.topics)).await.ok()?.ok()?;
         let mut round = Round { topics, ..Round::new(&self.group) };
         let leaders = self.leaders(&mut round);
-        self.take_in_turn(wanted, &leaders, &mut round).await;
+        self.take_from_leaders(wanted, &leaders, &mut round).await;
         if round.failure.is_some() {
             self.forget_leaders();
         }
@@ -199,7 +199,8 @@ impl Queue {
         }
     }
 
-    /// Takes what is there, or else waits for it. Ends at the first failure without records. Returns whether `stop` has completed.
+    /// Locks available records, or else waits for some. Ends at the first failure without records. Returns whether
+    /// `stop` has completed.
     async fn run_round(
         &self,
         wanted: &Receive,
@@ -209,7 +210,7 @@ impl Queue {
         mut stop: impl Future<Output = ()> + Unpin,
     ) -> bool {
         let leaders = self.leaders(round);
-        self.take_in_turn(wanted, &leaders, round).await;
+        self.take_from_leaders(wanted, &leaders, round).await;
         if round.is_decided() || round.failure.is_some() || Instant::now() >= deadline {
             return false;
         }
@@ -233,7 +234,7 @@ impl Queue {
             let has_records = response.as_ref().is_ok_and(|response| response.has_records);
             self.note(response, round);
             if has_records {
-                self.take_in_turn(wanted, std::slice::from_ref(&leader), round).await;
+                self.take_from_leaders(wanted, std::slice::from_ref(&leader), round).await;
             }
             if round.is_decided() || round.failure.is_some() {
                 return false;
@@ -267,7 +268,7 @@ impl Queue {
 
         let mut leaders: Vec<Leader> =
             by_leader.into_iter().map(|(id, partitions)| Leader { id, partitions }).collect();
-        let first = self.next_turn() % leaders.len().max(1);
+        let first = self.next_rotation() % leaders.len().max(1);
         leaders.rotate_left(first);
         leaders
     }
@@ -293,7 +294,7 @@ impl Queue {
     }
 
     /// Locks records at one leader after another, until there are enough.
-    async fn take_in_turn(&self, wanted: &Receive, leaders: &[Leader], round: &mut Round) {
+    async fn take_from_leaders(&self, wanted: &Receive, leaders: &[Leader], round: &mut Round) {
         let mut fill_until: Option<Instant> = None;
         for leader in leaders {
             let records_left = wanted.max_records.saturating_sub(round.received.len());
@@ -356,7 +357,7 @@ impl Queue {
     }
 }
 
-/// Returns a number for a request, whose limits the broker checks.
+/// Converts a number for a request, saturating at `i32::MAX`. The broker checks its limits.
 fn number(value: impl TryInto<i32>) -> i32 {
     value.try_into().unwrap_or(i32::MAX)
 }

@@ -14,8 +14,9 @@ use super::receipt::{Receipt, tag};
 use crate::error::{Error, Kind, Result};
 use crate::record::ConsumerRecord;
 
-/// Largest batch after decompression, and the most headers of all its records.
+/// Largest size of a batch after decompression.
 const BATCH_BYTES: usize = 64 << 20;
+/// Most headers in all records of one batch.
 const BATCH_HEADERS: usize = 1_000_000;
 
 /// The records that [`Queue::receive`](super::Queue::receive) has locked.
@@ -23,7 +24,7 @@ const BATCH_HEADERS: usize = 1_000_000;
 pub struct Received {
     group_tag: [u8; 4],
     pub(super) lock: Duration,
-    /// Each with the name of its topic.
+    /// The received partitions, each with the name of its topic.
     partitions: Vec<(Arc<str>, ReceivedPartition)>,
 }
 
@@ -33,7 +34,7 @@ pub struct Received {
 pub struct ReceivedRecord {
     /// The topic.
     pub topic: Arc<str>,
-    /// What settles the record. It also has the partition and the offset.
+    /// The receipt with which to acknowledge the record. It also has the partition and the offset.
     pub receipt: Receipt,
     /// Counts the deliveries of the record to this group, from 1.
     pub attempt: i32,
@@ -67,7 +68,7 @@ impl Received {
         self.lock
     }
 
-    /// Returns the size of their batches, as they are stored.
+    /// Returns the size of the records' batches, as they are stored.
     pub fn bytes(&self) -> usize {
         self.partitions.iter().map(|(_, partition)| partition.records.len()).sum()
     }
@@ -87,7 +88,7 @@ impl Received {
         self.attempts().map(|(receipt, _)| receipt)
     }
 
-    /// Returns the same receipts, each with the number of its record's attempt.
+    /// Returns the receipts of all records, each with the number of its record's delivery attempt.
     pub fn attempts(&self) -> impl Iterator<Item = (Receipt, i32)> {
         self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition))
     }
@@ -132,9 +133,9 @@ struct Batches {
     partition: i32,
     locked: Vec<LockedRange>,
     left: Bytes,
-    /// The offset after the batch that is open.
+    /// The offset after the batch that is being decoded.
     open_until: i64,
-    /// Its locked records, by offset.
+    /// The locked records of the current batch, by offset.
     open: std::result::Result<HashMap<i64, ConsumerRecord>, RecordsError>,
 }
 
@@ -158,7 +159,7 @@ impl Batches {
         Err(Error::new(Kind::Corrupt, message))
     }
 
-    /// Opens the next batch, unless it ends before `offset`.
+    /// Starts to decode the next batch, unless it ends before `offset`.
     fn open_next(&mut self, offset: i64) {
         match Batch::split_off(&mut self.left) {
             Ok(batch) if batch.header.next_offset().0 <= offset => {}

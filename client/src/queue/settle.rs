@@ -97,7 +97,7 @@ impl Settlement {
 
 /// A record on its way to its leader.
 struct Routed {
-    /// Its position among the caller's records.
+    /// The record's position among the caller's records.
     at: usize,
     topic: Arc<Topic>,
     record: RecordToSettle,
@@ -216,7 +216,7 @@ impl Queue {
         }
     }
 
-    /// Sorts records by leader. Those without one get an error, and join `retries` if it may pass.
+    /// Groups records by leader. Those without a leader get an error, and are added to `retries` if it is transient.
     async fn route(
         &self,
         records: Vec<(usize, RecordToSettle)>,

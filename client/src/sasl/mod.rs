@@ -25,16 +25,16 @@ use crate::property;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Mechanism {
-    /// A password that never leaves the client, and proves the broker as well.
+    /// SCRAM: the password never leaves the client, and the broker is authenticated too.
     Scram(ScramMechanism),
-    /// A password that the broker gets to read.
+    /// PLAIN: the password is sent to the broker as it is.
     Plain,
-    /// A token of an identity provider.
+    /// OAUTHBEARER: a token from an identity provider.
     OauthBearer,
 }
 
 impl Mechanism {
-    /// Returns the name that Kafka uses.
+    /// Returns the name that Kafka uses for this SASL mechanism.
     pub fn name(self) -> &'static str {
         match self {
             Self::Scram(scram) => scram.name(),
@@ -80,7 +80,7 @@ pub struct Sasl {
     memory: Arc<Memory>,
 }
 
-/// What connections of a client remember for each other.
+/// The login state that the connections of a client share.
 #[derive(Default)]
 struct Memory {
     keys: scram::KeyCache,
@@ -99,7 +99,7 @@ enum Secret {
     Token(Arc<dyn Fn() -> TokenFuture + Send + Sync>),
 }
 
-/// Shows no secret.
+/// Prints the settings without any secret.
 impl Debug for Sasl {
     fn fmt(&self, to: &mut Formatter<'_>) -> std::fmt::Result {
         let Self { is_enabled, mechanism, user, secret: _, memory: _ } = self;
@@ -217,12 +217,12 @@ impl Sasl {
         properties
     }
 
-    /// Returns the user; an empty name where a token tells it.
+    /// Returns the user name, which is empty for a login with a token.
     pub(crate) fn user(&self) -> &str {
         &self.user
     }
 
-    /// Finds what is missing at the start, and not at each connection.
+    /// Checks at the start that the settings for a login are complete, so that this does not fail at each connection.
     pub(crate) fn check(&self) -> Result<()> {
         let wrong = |why: &str| Err(Error::new(Kind::Config, why));
         match (&self.secret, self.mechanism) {

@@ -20,8 +20,9 @@ use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
 use crate::stall::Stall;
 
-/// The member epochs that mean joining and leaving.
+/// The member epoch with which a member joins.
 const JOIN: i32 = 0;
+/// The member epoch with which a member leaves.
 const LEAVE: i32 = -1;
 /// Time limit of a heartbeat, and their interval until the coordinator sets one.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
@@ -29,7 +30,7 @@ const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// The assigned partitions, or why the group has rejected the member.
 type Assignment = Result<BTreeSet<PartitionId>>;
 
-/// The consumer's end of the task. Dropping it ends the heartbeats.
+/// The share consumer's handle of its heartbeat task. Dropping it ends the heartbeats.
 #[derive(Debug)]
 pub(super) struct ShareMembership {
     heartbeats: Arc<Heartbeats>,
@@ -48,7 +49,7 @@ struct Heartbeats {
     missing_topic: Stall,
 }
 
-/// The state of the task.
+/// The state of a share consumer's heartbeat task.
 struct ShareMember {
     heartbeats: Arc<Heartbeats>,
     topics: watch::Receiver<Vec<String>>,
@@ -114,7 +115,7 @@ impl ShareMembership {
         self.last_poll.send_replace(Instant::now());
     }
 
-    /// Returns the assigned partitions. They then no longer count as changed.
+    /// Returns the assigned partitions, and marks this assignment as seen.
     pub(super) fn assignment(&mut self) -> BTreeSet<PartitionId> {
         self.assignment.borrow_and_update().clone().unwrap_or_default()
     }

@@ -37,15 +37,15 @@ use crate::property::MAX_DURATION;
 use crate::record::ConsumerRecord;
 use crate::stall::Stall;
 
-/// How long a fetch waits while another leader needs its part of the limit.
-const TURN: Duration = Duration::from_millis(50);
+/// The longest wait of a fetch while several leaders share the poll's record limit, and the longest sleep of a poll.
+const SHARED_FETCH_WAIT: Duration = Duration::from_millis(50);
 /// How long a partition is left out after an error that will not pass by itself.
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
-/// An error that lasts occurs again within this time.
+/// A lasting error occurs again within this time, so an older one counts as resolved.
 const RETRY_TIME: Duration = Duration::from_secs(4);
 /// Time limit for a refresh of the metadata. The next one asks another broker.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
-/// How much longer than a fetch may wait `close` waits for brokers, once all acknowledgements are answered.
+/// How long `close` waits for brokers beyond a fetch's maximum wait, once all acknowledgements are answered.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
@@ -55,10 +55,10 @@ pub struct ShareRecord {
     pub record: ConsumerRecord,
     /// How often the group has got this record, this time included.
     pub delivery_count: u16,
-    /// The broker that has the lock.
+    /// The id of the broker that holds the record's lock.
     node: i32,
     partition: PartitionId,
-    /// The application may change the offset in `record`.
+    /// The locked offset. It is kept separately, because the application may change the one in `record`.
     offset: i64,
 }
 
@@ -99,10 +99,10 @@ pub struct ShareConsumer {
     refresh: Refresh,
     sessions: BTreeMap<i32, ShareSession>,
     /// The leader that was last asked for records.
-    last_turn: i32,
+    last_asked: i32,
     /// When records last arrived.
     last_arrival: Option<Instant>,
-    /// At most one for each session, and a refresh.
+    /// The requests in flight: at most one for each session, and a metadata refresh.
     requests: JoinSet<EndedRequest>,
     /// Records that are locked and were not returned yet. No fetch begins while there are some.
     buffered: VecDeque<ShareRecord>,
@@ -147,7 +147,7 @@ impl ShareConsumer {
             paused: BTreeMap::new(),
             refresh,
             sessions: BTreeMap::new(),
-            last_turn: -1,
+            last_asked: -1,
             last_arrival: None,
             requests: JoinSet::new(),
             buffered: VecDeque::new(),
@@ -191,7 +191,7 @@ impl ShareConsumer {
             tokio::select! {
                 Some(event) = self.requests.join_next() => self.handle(event),
                 () = self.membership.changed() => self.route(),
-                () = sleep_until(deadline.min(now + TURN)) => {}
+                () = sleep_until(deadline.min(now + SHARED_FETCH_WAIT)) => {}
             }
             has_waited = true;
         }
@@ -416,7 +416,7 @@ impl ShareConsumer {
         self.fetch_stall.note(&self.client, now, reason);
     }
 
-    /// Returns what keeps the consumer from some of its records.
+    /// Returns why the consumer cannot fetch from some of its partitions.
     fn obstacle(&self, now: Instant) -> Option<String> {
         if let Some((failed_at, error)) = &self.last_retry
             && now < *failed_at + RETRY_TIME
@@ -454,7 +454,8 @@ impl ShareConsumer {
         });
     }
 
-    /// Asks the leaders for records. With [`AcquireMode::RecordLimit`] they divide the limit, and take turns if it is small.
+    /// Asks the leaders for records. With [`AcquireMode::RecordLimit`] they divide the limit, and are asked round-robin
+    /// if it is small.
     fn start_fetches(&mut self, limit: usize, deadline: Instant, now: Instant) {
         self.paused.retain(|_, until| now < *until);
         self.sessions.retain(|node, session| {
@@ -471,20 +472,20 @@ impl ShareConsumer {
             }
         }
         // The leaders after the one that was asked last come first.
-        ready.sort_by_key(|(node, _)| *node <= self.last_turn);
+        ready.sort_by_key(|(node, _)| *node <= self.last_asked);
 
         let is_divided = self.settings.mode == AcquireMode::RecordLimit && self.routes.len() > 1;
         let is_flowing = self.last_arrival.is_some_and(|at| now < at + self.settings.fetch_wait);
         let mut wait = self.settings.fetch_wait.min(deadline.saturating_duration_since(now));
         if is_divided && (is_flowing || limit < self.routes.len()) {
-            wait = wait.min(TURN);
+            wait = wait.min(SHARED_FETCH_WAIT);
         }
         let asked: usize = self.sessions.values().map(|session| session.records_asked(now)).sum();
-        let mut room =
+        let mut records_left =
             if self.settings.mode == AcquireMode::RecordLimit { limit.saturating_sub(asked) } else { usize::MAX };
         let part = if is_divided { limit.div_ceil(self.routes.len()) } else { limit };
         for (node, partitions) in ready {
-            let records = part.min(room);
+            let records = part.min(records_left);
             if records == 0 {
                 break;
             }
@@ -492,8 +493,8 @@ impl ShareConsumer {
 
             let request = session.fetch(&self.settings, partitions, records, wait, now);
             spawn_request(&mut self.requests, &self.client, node, request);
-            room -= records;
-            self.last_turn = node;
+            records_left -= records;
+            self.last_asked = node;
         }
     }
 
@@ -592,7 +593,7 @@ impl ShareConsumer {
         self.report(error);
     }
 
-    /// Lets the next poll fail, unless a retry may help.
+    /// Stores an error for the next poll to return, unless a retry may help.
     fn report(&mut self, error: Error) {
         if may_pass(&error) {
             tracing::debug!(%error, "retrying a share fetch after an error");

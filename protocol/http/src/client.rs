@@ -29,7 +29,7 @@ use crate::user_agent::PROGRAM;
 
 /// An HTTP/1.1 client.
 pub struct HttpClient {
-    /// Is missing if the caller opens the connections.
+    /// Opens the connections. `None` if the caller opens them.
     connector: Option<Arc<Connector>>,
     pool: Client<PoolConnector, Full<Bytes>>,
 }
@@ -53,7 +53,7 @@ impl HttpClient {
         Self::with_connector(Connector::new(Arc::new(SystemNetwork), None, proxy, authorities))
     }
 
-    /// Without a guard, requests may go anywhere.
+    /// Returns a client whose destinations `guard` checks. Without a guard, requests may go anywhere.
     pub fn new(network: Arc<dyn Network>, guard: Option<Arc<dyn AddressCheck>>, authorities: Authorities) -> Self {
         Self::with_connector(Connector::new(network, guard, Proxy::default(), authorities))
     }
@@ -63,7 +63,7 @@ impl HttpClient {
         Self { connector: Some(Arc::clone(&connector)), ..Self::over(connector.into_dial()) }
     }
 
-    /// Returns a client whose caller opens the connections, with its own TLS and within its own time.
+    /// Returns an HTTP client that opens connections with the caller's function, which handles TLS and timeouts itself.
     pub fn over(dial: Dial) -> Self {
         let pool = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
@@ -163,7 +163,7 @@ fn cause<T: StdError + 'static>(error: &Error) -> Option<&T> {
     std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref())
 }
 
-/// Returns what is wrong with the answer, if one has come.
+/// Returns the error if a response arrived but could not be parsed.
 fn parse_error(error: &Error) -> Option<&hyper::Error> {
     cause::<hyper::Error>(error).filter(|error| error.is_parse())
 }

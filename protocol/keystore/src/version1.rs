@@ -16,7 +16,7 @@ const VERSION_3: [u8; 5] = [0xa0, 3, 2, 1, 2];
 #[derive(Debug)]
 pub(crate) struct Upgraded {
     pub(crate) certificate: CertificateDer<'static>,
-    /// The signed part as it is in `certificate`, and as its issuer signed it.
+    /// The signed part of a version 1 certificate with a version field added, which is what `webpki` is given.
     shown: Vec<u8>,
     signed: Vec<u8>,
 }
@@ -27,7 +27,7 @@ pub(crate) fn readable<'a>(certificate: &'a CertificateDer<'_>) -> CertificateDe
 }
 
 impl Upgraded {
-    /// Returns nothing for other versions.
+    /// Rewrites a certificate of version 1 as version 3. Returns `None` for other versions.
     pub(crate) fn new(encoded: &[u8]) -> Option<Self> {
         let [signed, algorithm, signature] = Vec::<AnyRef<'_>>::from_der(encoded).ok()?.try_into().ok()?;
         if signed.value().starts_with(&VERSION_3) || !Certificate::read(encoded)?.is_version_1() {
@@ -39,7 +39,8 @@ impl Upgraded {
         Some(Self { certificate, shown: shown.to_der().ok()?, signed: signed.to_der().ok()? })
     }
 
-    /// Returns an algorithm that verifies the signature of this certificate, and all others as before.
+    /// Wraps a signature algorithm so that it verifies this certificate against its original bytes, and others as
+    /// usual.
     pub(crate) fn adapt<'a>(&'a self, algorithm: &'a dyn SignatureVerificationAlgorithm) -> Adapted<'a> {
         Adapted { upgraded: self, algorithm }
     }

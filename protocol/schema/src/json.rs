@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use crate::{SchemaError, limits};
 
-/// The first keys of an object are compared one by one, which is quicker than hashing them.
+/// Up to this many keys of a JSON object are checked for duplicates by comparison, which is faster than hashing.
 const COMPARED_KEYS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -19,16 +19,17 @@ pub(crate) struct Json {
 pub(crate) enum Value {
     Null,
     Bool(bool),
-    /// As it was written.
+    /// A number, spelt as it was written.
     Number(String),
     String(String),
     Array(Vec<Json>),
-    /// In the order of the text. No key is there twice.
+    /// An object's members, in the order of the text. No key occurs twice.
     Object(Vec<(String, Json)>),
 }
 
 impl Json {
-    /// Skips a byte-order mark, and `//` and `/* */` comments. A key that is there twice has its last value at its first place.
+    /// Parses JSON. Skips a byte-order mark, and `//` and `/* */` comments. A duplicate key keeps its first position
+    /// and its last value.
     pub(crate) fn parse(text: &str) -> Result<Json, SchemaError> {
         let mut parser = JsonParser { text, position: text.len() - text.trim_start_matches('\u{feff}').len() };
         let json = parser.value(0)?;
@@ -66,7 +67,7 @@ impl Json {
         }
     }
 
-    /// Looks at each key in turn.
+    /// Returns the value of an object's key, by linear search.
     pub(crate) fn get(&self, key: &str) -> Option<&Json> {
         self.as_object()?.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
@@ -180,19 +181,19 @@ impl<'a> JsonParser<'a> {
 
     fn object(&mut self, depth: usize) -> Result<Value, SchemaError> {
         let mut members: Vec<(String, Json)> = Vec::new();
-        let mut later_places = HashMap::new();
+        let mut later_positions = HashMap::new();
         self.position += 1;
         while self.has_next(members.is_empty(), b'}')? {
             let key = self.key()?;
             let value = self.value(depth)?;
-            let early_place = members.iter().take(COMPARED_KEYS).position(|(known, _)| *known == key);
-            if let Some(place) = early_place.or_else(|| later_places.get(&key).copied()) {
-                members[place] = (key, value);
+            let early_position = members.iter().take(COMPARED_KEYS).position(|(known, _)| *known == key);
+            if let Some(position) = early_position.or_else(|| later_positions.get(&key).copied()) {
+                members[position] = (key, value);
                 continue;
             }
 
             if members.len() >= COMPARED_KEYS {
-                later_places.insert(key.clone(), members.len());
+                later_positions.insert(key.clone(), members.len());
             }
             members.push((key, value));
         }
@@ -243,7 +244,7 @@ impl<'a> JsonParser<'a> {
         Ok(string)
     }
 
-    /// A number, `true`, `false` or `null`.
+    /// Parses a number, `true`, `false` or `null`.
     fn word(&mut self) -> Result<Value, SchemaError> {
         let word = self.rest().split(ends_word).next().unwrap_or_default();
         let value = match word {

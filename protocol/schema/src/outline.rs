@@ -6,7 +6,7 @@ use crate::{RecordError, limits};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outline {
     Boolean,
-    /// A number may stand in quotes.
+    /// An integer, which may be in quotes.
     Int,
     Long,
     /// A floating-point number, or one of `"NaN"`, `"Infinity"` and `"-Infinity"`.
@@ -16,22 +16,22 @@ pub enum Outline {
         precision: u32,
         scale: u32,
     },
-    /// Dates and times are text, as in RFC 3339.
+    /// A date. Dates and times are text, as in RFC 3339.
     Date,
     Time,
     Timestamp,
     LocalTimestamp,
     String,
     Uuid,
-    /// In base64.
+    /// Bytes, in base64.
     Bytes,
-    /// A value whose type is open, contains itself, or lies too deep.
+    /// Arbitrary JSON: a value whose type is unconstrained, recursive, or nested too deeply.
     Json,
     List(Box<Outline>),
-    /// An object. Its keys are the first type, in quotes.
+    /// A map as a JSON object, with the types of its keys and values. Keys are written in quotes.
     Map(Box<Outline>, Box<Outline>),
     Struct(Vec<(String, Outline)>),
-    /// A value of this outline that stands for another type.
+    /// A value with a logical type, such as a date that is stored as a number.
     Annotated(Box<Outline>, Meaning),
 }
 
@@ -42,16 +42,16 @@ pub enum Meaning {
     Decimal { scale: Option<u32> },
     /// Days since 1970.
     Date,
-    /// Units since midnight, or text.
+    /// A time of day: a count of units since midnight, or text.
     Time { digits: u32 },
-    /// Units since 1970, without a time zone.
+    /// A timestamp without a time zone, as a count of units since 1970.
     LocalTimestamp { digits: u32 },
-    /// Text with an offset.
+    /// A timestamp as text, with a UTC offset.
     Timestamp,
 }
 
 impl Meaning {
-    /// Takes the name of a type in Kafka Connect.
+    /// Returns the meaning of a Kafka Connect logical type, by its name.
     pub fn of_connect_name(name: &str) -> Option<Self> {
         Some(match name {
             "io.debezium.data.VariableScaleDecimal" => Self::Decimal { scale: None },
@@ -79,9 +79,9 @@ impl Outline {
     }
 }
 
-/// Where the walk through a schema is, and what it may still spend.
+/// The state of a traversal of a schema: its current position and its remaining budget.
 pub(crate) struct Walk {
-    /// The types around the present one, each by a number that only it has.
+    /// The ids of the types that enclose the current one, to detect recursion.
     path: Vec<usize>,
     levels: usize,
     types_left: usize,

@@ -5,13 +5,13 @@ use bytes::{Buf, BufMut, Bytes};
 use super::compression::Compression;
 use crate::ids::{LeaderEpoch, Offset, Timestamp};
 
-/// Size of the header.
+/// Size of a record batch's header.
 pub const HEADER_BYTES: usize = 61;
 /// Size of base offset and length, which the length field does not count.
 pub const PREFIX_BYTES: usize = 12;
 /// Size of the first fields, which the CRC does not cover.
 pub const OUTSIDE_CRC: usize = 17;
-/// The only supported format.
+/// The magic byte of the only supported record batch format.
 pub const MAGIC: i8 = 2;
 
 /// Size of a record without key, value and headers.
@@ -31,9 +31,9 @@ pub enum RecordsError {
     /// The bytes end before the batch does.
     #[error("a record batch of {wanted} bytes ends after {left}")]
     Truncated {
-        /// The size of the batch.
+        /// The size that the batch claims to have.
         wanted: usize,
-        /// The bytes that are left.
+        /// The number of bytes that are available.
         left: usize,
     },
     /// An unknown format.
@@ -94,7 +94,7 @@ pub enum RecordsError {
     BadRecord {
         /// The position of the record in the batch.
         index: i32,
-        /// The reason.
+        /// Why the record cannot be decoded.
         reason: &'static str,
     },
 }
@@ -106,7 +106,7 @@ pub struct BatchHeader {
     pub base_offset: i64,
     /// The number of bytes after the length field.
     pub length: i32,
-    /// The term of the leader that appended it.
+    /// The term of the leader that appended the batch.
     pub leader_epoch: i32,
     /// CRC-32C of the bytes from the attributes on.
     pub crc: u32,
@@ -129,7 +129,7 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// The base sequence of a filler. No producer has it.
+    /// The base sequence that marks a filler: an empty batch that only takes up offsets. No producer has it.
     pub(super) const FILLER_SEQUENCE: i32 = -2;
 
     /// Returns the header of a batch without records and without a producer id.
@@ -259,7 +259,8 @@ impl BatchHeader {
         self.attributes & CONTROL != 0
     }
 
-    /// Returns whether the batch only takes offsets in a log, and is never sent to a client.
+    /// Returns whether this is a filler: an empty batch that only occupies offsets in a log, and is never sent to a
+    /// client.
     pub fn is_filler(&self) -> bool {
         self.count == 0 && self.base_sequence == Self::FILLER_SEQUENCE
     }
@@ -351,8 +352,10 @@ pub fn validate(bytes: &[u8]) -> Result<BatchHeader, RecordsError> {
     }
     verify_crc(first)?;
     let codec = header.compression()?;
-    let has_room = u64::try_from(header.count).is_ok_and(|count| count <= max_records(codec, total));
-    if header.count < 1 || i64::from(header.last_offset_delta) != i64::from(header.count).saturating_sub(1) || !has_room
+    let fits_count = u64::try_from(header.count).is_ok_and(|count| count <= max_records(codec, total));
+    if header.count < 1
+        || i64::from(header.last_offset_delta) != i64::from(header.count).saturating_sub(1)
+        || !fits_count
     {
         return Err(RecordsError::BadCount { count: header.count, last_offset_delta: header.last_offset_delta });
     }

@@ -29,7 +29,7 @@ const NULL: i64 = -1;
 pub(super) struct RecordHead {
     pub(super) timestamp_delta: i64,
     pub(super) offset_delta: i64,
-    /// As it is stored: negative for a null key.
+    /// The key's length as it is stored: negative for a null key.
     pub(super) key_length: i64,
 }
 
@@ -42,7 +42,7 @@ pub(super) trait RecordInput {
     /// Reads one byte.
     fn byte(&mut self) -> Result<u8, Self::Error>;
 
-    /// Reads a number whose encoding has at most `max_bytes`.
+    /// Reads a varint of at most `max_bytes` bytes.
     fn number(&mut self, max_bytes: u32) -> Result<i64, Self::Error>;
 
     /// Reads the next `length` bytes.

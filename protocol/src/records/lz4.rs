@@ -30,7 +30,8 @@ const CONTENT_CHECKSUM: u8 = 0x04;
 const STORED: u32 = 1 << 31;
 /// Largest decompressed size per compressed byte.
 const MAX_RATIO: usize = 255;
-/// Go's clients announce blocks of 4 MiB for every batch. The first attempt has room for this ratio, or for 64 KiB.
+/// The compression ratio for which the first attempt to decompress a block allocates, with at least 64 KiB. Go's
+/// clients announce blocks of 4 MiB for every batch.
 const USUAL_RATIO: usize = 16;
 const USUAL_BLOCK_BYTES: usize = 64 << 10;
 /// What Java, librdkafka and this module write: independent blocks of up to 64 KiB, without checksums and sizes.
@@ -126,7 +127,7 @@ struct Block<'a> {
 
 /// Decompresses a frame while it is read, and holds one block at a time.
 pub(super) struct Lz4Reader<'a> {
-    /// The blocks that are still compressed, and what follows them.
+    /// The rest of the LZ4 frame: the blocks that are still compressed, and what follows them.
     left: &'a [u8],
     is_finished: bool,
     max_block_bytes: usize,
@@ -134,7 +135,7 @@ pub(super) struct Lz4Reader<'a> {
     announced_bytes: Option<u64>,
     content_bytes: u64,
     content_hash: Option<XxHash32>,
-    /// The current block. Its bytes from `given` to `end` are unread.
+    /// The current decompressed block. Its bytes from `given` to `end` are unread.
     block: Vec<u8>,
     given: usize,
     end: usize,
@@ -211,27 +212,27 @@ impl<'a> Lz4Reader<'a> {
         let most_bytes = self.max_decompressed_bytes(bytes);
         let usual_bytes = most_bytes.min(USUAL_BLOCK_BYTES.max(bytes.len() * USUAL_RATIO));
 
-        let mut length = decompress_into(bytes, self.room(usual_bytes));
+        let mut length = decompress_into(bytes, self.block_buffer(usual_bytes));
         if length.is_err() && usual_bytes < most_bytes {
-            length = decompress_into(bytes, self.room(most_bytes));
+            length = decompress_into(bytes, self.block_buffer(most_bytes));
         }
         length.map_err(|error| invalid(&format!("has a damaged block: {error}")))
     }
 
     fn copy(&mut self, bytes: &[u8]) -> usize {
-        self.room(bytes.len()).copy_from_slice(bytes);
+        self.block_buffer(bytes.len()).copy_from_slice(bytes);
         bytes.len()
     }
 
     /// Returns the first bytes of the buffer, which only grows.
-    fn room(&mut self, bytes: usize) -> &mut [u8] {
+    fn block_buffer(&mut self, bytes: usize) -> &mut [u8] {
         if self.block.len() < bytes {
             self.block = vec![0; bytes];
         }
         &mut self.block[..bytes]
     }
 
-    /// Checks the content against what the frame says about it.
+    /// Checks the decompressed content against the size and checksum that the LZ4 frame declares.
     fn finish(&mut self) -> Result<(), RecordsError> {
         if self.announced_bytes.is_some_and(|bytes| bytes != self.content_bytes) {
             return Err(invalid("announces a wrong content size"));

@@ -107,7 +107,7 @@ fn with_line_feeds(text: &str) -> String {
     lines
 }
 
-/// The size that a file reports is not asked, because pipes and devices have none.
+/// Reads a source of at most `max_bytes`. It does not ask for the size, because pipes and devices have none.
 fn bytes_of(source: impl Read, max_bytes: u64) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
@@ -142,7 +142,7 @@ mod tests {
         }
     }
 
-    /// Without a region, the detector takes these for Big5, Polish and Latvian.
+    /// Without a region, the detector takes these Latin-1 values for Big5, Polish and Latvian.
     #[test]
     fn short_values_in_latin_1_keep_their_letters() {
         for value in ["s3cr£t", "£5", "naïve", "µg"] {

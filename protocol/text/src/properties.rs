@@ -2,17 +2,17 @@
 
 use std::str::Chars;
 
-/// Properties that only librdkafka has. In its files, a backslash is a character like others.
+/// Properties that only librdkafka has. They identify its config files, in which a backslash is not an escape.
 const OF_LIBRDKAFKA: [&str; 2] = ["sasl.username", "sasl.password"];
 
 /// One entry of a file. It has no `Debug`, because the value may be a secret.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Property {
-    /// The line on which it begins, from 1.
+    /// The line on which the entry begins, from 1.
     pub line: usize,
-    /// Its name.
+    /// The property's name.
     pub key: String,
-    /// Its value, without white space around it.
+    /// The property's value, without white space around it.
     pub value: String,
 }
 
@@ -80,7 +80,7 @@ pub fn split_argument(text: &str) -> Result<(&str, &str), String> {
     Err(format!("{start}{rest} is not KEY=VALUE"))
 }
 
-/// Whether the last character is a backslash that no other protects.
+/// Whether a line ends in a backslash that is not itself escaped.
 fn ends_in_backslash(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }

@@ -1,17 +1,20 @@
 //! Compaction: keeps only the newest record of each key.
 //!
-//! Compacts only segments that are sealed, synced, below a journalled checkpoint and below Raft's first index: nobody
-//! requests their entries any more, only their records. A pass first reads the keys of all records since the last pass
-//! into a map of limited memory. Then it rewrites each segment that has obsolete records, and merges small neighbours.
-//! Offsets never change.
+//! Compaction rewrites files while the log is being appended to, read and replicated. It must not change an entry that
+//! Raft or a journal replay still needs, and a crash must not bring back a deleted or aborted record.
 //!
-//! A pass ends at the last stable offset, below which the result of each transaction is known. It removes the records of
-//! aborted transactions, which do not count as the newest of their key, and all markers. Segments are rewritten in their
-//! order, and a marker comes after its records. So these are gone from the disk before their marker is.
-//! After a segment that is skipped for lack of room, markers and tombstones stay: that segment may have what they delete.
+//! So it compacts only segments that are sealed, synced, below a journalled checkpoint and below Raft's first index:
+//! nobody requests their entries any more, only their records. A pass first reads the keys of all records since the
+//! last pass into a map of limited memory. Then it rewrites each segment that has obsolete records, and merges small
+//! neighbours. Offsets never change.
 //!
-//! A tombstone leaves only in a pass that has its key in the map, and has read every batch before it. So its key's older
-//! values leave first, whatever earlier passes could or could not read.
+//! A pass ends at the last stable offset, below which the result of each transaction is known. It removes the records
+//! of aborted transactions, which do not count as the newest of their key, and all markers. Segments are rewritten in
+//! their order, and a marker comes after its records. So these are gone from the disk before their marker is. After a
+//! segment that is skipped for lack of disk space, markers and tombstones stay: that segment may have what they delete.
+//!
+//! Invariant: a tombstone is removed only by a pass that has its key in the map, and has read every batch before it. So
+//! the older values of its key are removed first, whatever earlier passes could or could not read.
 //!
 //! A file beside the segments holds the progress and says which segments may have been rewritten. If it is lost, the
 //! next pass only reads more than it has to.
@@ -45,13 +48,13 @@ use crate::segment_list::ListedSegment;
 pub use crate::shared_log::UnreadBatch;
 use crate::shared_log::{LastPass, Progress, SharedLog};
 
-/// The file that a pass writes before renaming it to a segment.
+/// The file that a compaction pass writes before renaming it to a segment.
 pub(crate) const TEMPORARY_SEGMENT: &str = "segment.clean";
 
 /// Called with the number of bytes read or written. May wait to limit the rate, or return an error to stop the pass.
 pub type Throttle<'a> = &'a mut dyn FnMut(u64) -> Result<(), StorageError>;
 
-/// Limits and settings of a pass.
+/// Limits and settings of a compaction pass.
 #[derive(Clone, Copy, Debug)]
 pub struct CompactionOptions {
     /// Raft's first index: entries below it are never requested.
@@ -85,17 +88,19 @@ pub struct CompactionOptions {
 pub struct Dirtiness {
     /// Bytes that the last pass has compacted.
     pub clean_bytes: u64,
-    /// Bytes since then.
+    /// Bytes written since the last compaction pass.
     pub dirty_bytes: u64,
-    /// Whether a tombstone may have had its time. After a start, that is unknown until the first pass.
+    /// Whether a tombstone may have outlived `delete.retention.ms`. After a restart, that is unknown until the first
+    /// pass.
     pub may_drop_tombstones: bool,
-    /// Whether a pass has come further than the log is clean, as before a restart, or past a batch that it could not read.
+    /// Whether an earlier pass has rewritten segments beyond the clean offset, because it was interrupted or could not
+    /// read a batch.
     pub is_unfinished: bool,
-    /// Whether the last pass failed or made no progress.
+    /// Whether the last compaction pass failed or made no progress.
     pub has_failed: bool,
 }
 
-/// The result of a pass.
+/// The result of a compaction pass.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CompactionResult {
     /// How many segments were rewritten.
@@ -104,14 +109,14 @@ pub struct CompactionResult {
     pub bytes_before: u64,
     /// The size of the rewritten segments after the pass.
     pub bytes_after: u64,
-    /// Whether no progress is possible, because more keys than fit into the map claim the same offset.
+    /// Whether compaction cannot progress, because more keys than fit into the key map claim the same offset.
     pub is_stuck: bool,
-    /// The least room that one of the skipped segments needs.
+    /// The smallest free disk space with which one of the skipped segments could be rewritten.
     pub needed_bytes: Option<u64>,
 }
 
 impl Dirtiness {
-    /// The share of bytes that were written since the last pass.
+    /// Returns the dirty ratio: the share of bytes that were written since the last compaction.
     pub fn ratio(&self) -> f64 {
         let all = self.clean_bytes + self.dirty_bytes;
         if all == 0 { 0.0 } else { self.dirty_bytes as f64 / all as f64 }
@@ -119,7 +124,7 @@ impl Dirtiness {
 }
 
 impl LogHandle {
-    /// Measures how much a pass would have to do.
+    /// Measures how much of the log needs compaction.
     pub fn dirtiness(&self, options: &CompactionOptions) -> Dirtiness {
         let Progress { clean: compacted_up_to, rewritten } = self.0.compaction_progress();
         let mut dirtiness = Dirtiness {
@@ -234,7 +239,7 @@ fn rewrite(
 
         let mut rewriting = SegmentRewrite::begin(&first, temporary)?;
         rewriting.add_segment(first, rules, &aborted, throttle)?;
-        while let Some(next) = left.next_if(|next| rewriting.has_room_for(next, rules)) {
+        while let Some(next) = left.next_if(|next| rewriting.can_merge(next, rules)) {
             let aborted = AbortedRecords::of(shared, &next)?;
             rewriting.add_segment(next, rules, &aborted, throttle)?;
         }
@@ -327,7 +332,7 @@ fn read_expired_tombstones(
     })
 }
 
-/// Reads the keys of new records as far as the map has room. Returns the offset up to which all keys are in the map, which
+/// Reads the keys of new records until the map is full. Returns the offset up to which all keys are in the map, which
 /// may be inside a batch.
 fn read_keys(
     shared: &SharedLog,
@@ -346,11 +351,11 @@ fn read_keys(
         if record.offset < compacted_up_to.0 {
             return true;
         }
-        let has_room = newest.put(&key, record.offset);
-        if !has_room {
+        let fits = newest.put(&key, record.offset);
+        if !fits {
             until = Offset(record.offset);
         }
-        has_room
+        fits
     })?;
     Ok(until)
 }

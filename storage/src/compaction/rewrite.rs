@@ -1,10 +1,14 @@
 //! Rewrites sealed segments without obsolete records, and merges neighbours as long as they fit into one file.
 //!
+//! A segment and its index are two files, and a merge replaces several segments, but only one rename is atomic. The
+//! order of the steps has to make every crash harmless.
+//!
 //! A gap frame takes the place of removed entries of one term, and says at which index and offset the log continues.
 //! The new file is written under a temporary name and synced. Then the first old segment's index is deleted, the new
-//! file is renamed to that segment, the other old files are deleted, and a new index is written. So a start at any
-//! moment finds either the old or the new file complete, and never with the other one's index. It deletes old segments
-//! whose content is inside the new one.
+//! file is renamed to that segment, the other old files are deleted, and a new index is written.
+//!
+//! Invariant: after a crash at any step, recovery finds either the old or the new file complete, and never with the
+//! other one's index. Recovery deletes old segments whose content is inside the new file.
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -32,19 +36,19 @@ const WRITE_BYTES: usize = 1 << 20;
 /// How many segments to merge at most. Each stays open until its readers are done.
 const MAX_MERGED: usize = 64;
 
-/// Decides which records stay.
+/// Decides which records compaction keeps.
 pub(super) struct Rules<'a> {
     pub(super) shared: &'a SharedLog,
-    /// The newest offset of each key…
+    /// The newest offset of each key, for the records below the offset `until`.
     pub(super) newest: &'a KeyMap,
-    /// …below this offset. All later records stay.
+    /// The offset up to which keys were read. All later records stay.
     pub(super) until: Offset,
     pub(super) options: &'a CompactionOptions,
-    /// The base offset of the first segment that was skipped for lack of room.
+    /// The base offset of the first segment that was skipped for lack of disk space.
     pub(super) first_skipped: Option<Offset>,
     /// When the first of the tombstones that were kept so far may be removed.
     pub(super) next_horizon: Cell<i64>,
-    /// Whether `until` is the log start, so that no record below it stays.
+    /// Whether this pass only trims the log: `until` is the log start, and no record below it is kept.
     pub(super) is_trim: bool,
 }
 
@@ -55,7 +59,7 @@ pub(super) struct SegmentRewrite {
     segment: Segment,
     file: Arc<dyn DiskFile>,
     temporary: PathBuf,
-    /// Frames that are in `segment` but not written yet.
+    /// Frames that belong to the new segment, but are not written to its file yet.
     frames: Vec<Bytes>,
     bytes: usize,
     /// The last removed entry, and the offset after it.
@@ -91,7 +95,7 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// An unreadable batch stays as the producer sent it.
+    /// Removes the obsolete records from a batch. An unreadable batch stays as the producer sent it.
     fn filter_batch(&self, batch: &Batch) -> Filtered {
         let options = self.options;
         let mut is_over = delete_horizon(batch).is_some_and(|horizon| horizon <= options.now.0);
@@ -157,7 +161,7 @@ impl SegmentRewrite {
 
     /// Whether the next segment fits into the same file. A segment whose keys were read only in part is not merged: the
     /// next pass still has to read the rest of it.
-    pub(super) fn has_room_for(&self, next: &Segment, rules: &Rules<'_>) -> bool {
+    pub(super) fn can_merge(&self, next: &Segment, rules: &Rules<'_>) -> bool {
         let content = next.content.read();
         self.old_segments.len() < MAX_MERGED
             && content.next_offset <= rules.until
@@ -242,7 +246,7 @@ impl SegmentRewrite {
 
         let _alone = shared.rewriting.lock();
         // Trimming starts with the first.
-        if shared.state.read().segments.place_of(first).is_none() {
+        if shared.state.read().segments.position_of(first).is_none() {
             return Ok(None);
         }
         if let Err(error) = self.rename_over(shared, first) {
@@ -253,8 +257,8 @@ impl SegmentRewrite {
         let new = Arc::new(self.segment);
         {
             let mut state = shared.state.write();
-            if let Some(place) = state.segments.place_of(first) {
-                state.segments.replace(place..place + self.old_segments.len(), Arc::clone(&new));
+            if let Some(position) = state.segments.position_of(first) {
+                state.segments.replace(position..position + self.old_segments.len(), Arc::clone(&new));
             }
         }
         shared.rewrites.fetch_add(1, Ordering::Release);
@@ -324,7 +328,7 @@ impl SegmentRewrite {
     }
 }
 
-/// An unreadable batch stays as the producer sent it.
+/// Removes the records below the log start from a batch. An unreadable batch stays as the producer sent it.
 pub(super) fn trim_batch(batch: &Batch, log_start: Offset) -> Filtered {
     trimmed(batch, INFLATED_BYTES, log_start).unwrap_or(Filtered::Unchanged)
 }

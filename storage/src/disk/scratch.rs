@@ -1,7 +1,9 @@
-//! A read-only view of another disk. Writes stay in memory and are dropped with it.
+//! A read-only view of another disk, with copy-on-write in memory.
 //!
-//! Recovery can run on it to show what a start would do, even on a read-only mount or beside a process that uses the
-//! directory. Files are opened read-only and never mapped, so a file that shrinks meanwhile does no harm.
+//! Inspection has to show what recovery would do, but recovery writes. On this view it can run even on a read-only
+//! mount, or beside a process that uses the directory. Changed bytes stay in memory and are dropped with the view.
+//!
+//! Invariant: the original files are opened read-only and never mapped, so a file that shrinks meanwhile does no harm.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,7 +19,7 @@ use super::{DirEntry, Disk, DiskFile, OpenMode, Space};
 /// Changed bytes are kept in pieces of this size.
 const PIECE: usize = 4096;
 
-/// See the module's documentation.
+/// A view of another disk that keeps all writes in memory.
 pub struct ScratchDisk {
     below: Arc<dyn Disk>,
     /// Opened files by path; `None` for deleted ones.
@@ -33,7 +35,7 @@ struct ScratchFile {
 /// The changes to the original file.
 struct Changed {
     length: u64,
-    /// How many bytes of the original file are still used.
+    /// How many leading bytes of the original file are still visible after truncations.
     kept: u64,
     pieces: BTreeMap<u64, Vec<u8>>,
 }
@@ -168,10 +170,10 @@ impl ScratchFile {
             let (here, rest) = bytes.split_at(bytes.len().min(PIECE - inside));
             let mut piece = vec![0; PIECE];
             self.fill(changed, &mut piece, at)?;
-            if let Some(place) = piece.get_mut(inside..inside + here.len())
-                && place != here
+            if let Some(target) = piece.get_mut(inside..inside + here.len())
+                && target != here
             {
-                place.copy_from_slice(here);
+                target.copy_from_slice(here);
                 changed.pieces.insert(at, piece);
             }
             position = position.saturating_add(here.len() as u64);

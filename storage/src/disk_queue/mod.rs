@@ -1,7 +1,11 @@
-//! One queue for all background work on a disk. It makes threads follow the [disk policy](crate::policy), whose state it holds.
-//! Flushes themselves never queue.
+//! One queue for all background work on a disk.
 //!
-//! Invariant: a thread that has a turn only calls the disk, and waits for no lock whose holder may wait for a turn.
+//! A flush waits behind all I/O that is already at the device, so unlimited background work would raise the latency of
+//! producers. Threads therefore split their work into pieces, and wait here until the [disk policy](crate::policy)
+//! admits each piece. The queue holds the policy's state. Flushes never queue.
+//!
+//! Invariant: a thread that holds an [`IoPermit`] only calls the disk, and waits for no lock whose holder may wait for
+//! a permit.
 
 #[cfg(test)]
 mod tests;
@@ -30,12 +34,12 @@ pub struct DiskQueue {
     added_bytes: AtomicU64,
 }
 
-/// How a kind of work has used the disk so far.
+/// The time that one kind of background work has spent on the disk and in its queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct DiskUse {
-    /// The time that its pieces were at the device.
+    /// The total time for which this work had I/O in flight.
     pub busy: Duration,
-    /// The time that they waited for their turns.
+    /// The total time for which this work waited in the disk queue.
     pub waited: Duration,
 }
 
@@ -48,15 +52,15 @@ struct State {
     uses: [DiskUse; DiskWork::ALL.len()],
 }
 
-/// The right to have one piece at the device. Dropping it ends the turn, also after a panic.
-pub(crate) struct Turn<'a> {
+/// Permission to have one piece of background I/O in flight. It is released on drop, also after a panic.
+pub(crate) struct IoPermit<'a> {
     queue: &'a DiskQueue,
     work: DiskWork,
     bytes: u64,
     began: Duration,
 }
 
-/// A flush that runs. Dropping it lets background work go on, also after an error.
+/// Gives a running flush priority over background work. Dropping it lets that work continue, also after an error.
 pub struct FlushPriority<'a>(&'a DiskQueue);
 
 impl DiskQueue {
@@ -66,7 +70,7 @@ impl DiskQueue {
         Self { scheduler, state: Mutex::new(state), added_bytes: AtomicU64::new(0) }
     }
 
-    /// Returns this queue with a fixed write path.
+    /// Returns this queue with the write path fixed, instead of chosen by measurements.
     pub(crate) fn forcing(mut self, path: WritePath) -> Self {
         self.state.get_mut().policy.force(path);
         self
@@ -82,17 +86,17 @@ impl DiskQueue {
         self.added_bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// All bytes that were counted so far.
+    /// The total growth of files on this disk that `count_added` has recorded.
     pub(crate) fn added_bytes(&self) -> u64 {
         self.added_bytes.load(Ordering::Acquire)
     }
 
-    /// How many bytes may be at the device at a time.
+    /// How many bytes of background I/O may be in flight at a time.
     pub fn window_bytes(&self) -> u64 {
         self.policy().window_bytes(self.scheduler.now())
     }
 
-    /// The delay and the rate of the disk.
+    /// The measured latency and throughput of the disk.
     pub fn estimate(&self) -> DiskEstimate {
         self.policy().estimate()
     }
@@ -102,7 +106,7 @@ impl DiskQueue {
         self.state.lock().uses[work as usize]
     }
 
-    /// The bytes of all background work so far. A disk whose clock stands still has done none.
+    /// The bytes of all background work so far. Stays 0 under a scheduler whose clock does not advance.
     pub fn done_bytes(&self) -> u64 {
         self.state.lock().done_bytes
     }
@@ -112,29 +116,29 @@ impl DiskQueue {
         self.policy().plan_round(producers, nears_unsynced_limit, self.scheduler.now())
     }
 
-    /// Whether flushes need all of the disk.
+    /// Whether flushes that sync segments saturate the disk.
     pub fn is_filled_by_syncs(&self) -> bool {
         self.policy().is_filled_by_syncs(self.scheduler.now())
     }
 
-    /// Whether any piece is at the device.
+    /// Whether any background I/O is in flight.
     pub fn is_busy(&self) -> bool {
         self.policy().is_busy()
     }
 
-    /// Lets only one window of work begin until the result is dropped.
+    /// Gives a flush priority: only one window of background I/O may begin until the result is dropped.
     pub fn begin_flush(&self) -> FlushPriority<'_> {
         self.policy().begin_flush();
         FlushPriority(self)
     }
 
-    /// The size that the next piece should have.
+    /// The size in bytes for the next read or write of background work.
     pub(crate) fn piece_bytes(&self) -> u64 {
         self.policy().piece_bytes(self.scheduler.now())
     }
 
-    /// Waits until a piece may go to the device.
-    pub(crate) fn turn(&self, work: DiskWork, bytes: u64) -> Turn<'_> {
+    /// Blocks until background I/O of this kind and size may go to the device.
+    pub(crate) fn acquire(&self, work: DiskWork, bytes: u64) -> IoPermit<'_> {
         let bytes = bytes.max(OPERATION_BYTES);
         let asked = self.scheduler.now();
         let waiter = Arc::new(Condvar::new());
@@ -158,7 +162,7 @@ impl DiskQueue {
         state.policy.begin_piece(bytes);
         state.uses[work as usize].waited += began.saturating_sub(asked);
         state.wake_next();
-        Turn { queue: self, work, bytes, began }
+        IoPermit { queue: self, work, bytes, began }
     }
 
     /// Reads bytes that are not in the page cache. Returns fewer only at the end of the file. `before_fetch` gets each range
@@ -178,7 +182,7 @@ impl DiskQueue {
                 let rest_of_file = file.length()?.saturating_sub(start);
                 let fetched = self.estimate().least_read_bytes().min(rest_of_file).max(length as u64);
 
-                let _turn = self.turn(DiskWork::of_reads(), fetched);
+                let _permit = self.acquire(DiskWork::of_reads(), fetched);
                 before_fetch(start..start + fetched);
                 file.prefetch(start..start + fetched);
                 let count = file.read_at(&mut buffer[done..done + length], start)?;
@@ -191,12 +195,12 @@ impl DiskQueue {
         })
     }
 
-    /// Brings the first piece of a range into the page cache.
+    /// Reads the beginning of a range into the page cache, up to the size of one background read.
     pub(crate) fn prefetch(&self, file: &dyn DiskFile, range: Range<u64>) {
         let length = self.piece_bytes().min(range.end - range.start);
-        let _turn = self.turn(DiskWork::of_reads(), length);
+        let _permit = self.acquire(DiskWork::of_reads(), length);
         file.prefetch(range.start..range.start + length);
-        // The turn lasts until the bytes have arrived.
+        // The permit is held until the bytes have arrived.
         drop(file.read_at(&mut [0], range.start + length - 1));
     }
 
@@ -216,7 +220,7 @@ impl DiskQueue {
 
         while !range.is_empty() {
             let end = range.end.min(range.start + self.piece_bytes());
-            let _turn = self.turn(work, end - range.start);
+            let _permit = self.acquire(work, end - range.start);
             file.write_back(WriteBack::Start, range.start..end)?;
             file.write_back(WriteBack::Wait, range.start..end)?;
             range.start = end;
@@ -251,7 +255,7 @@ impl Drop for FlushPriority<'_> {
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for IoPermit<'_> {
     fn drop(&mut self) {
         let took = self.queue.scheduler.now().saturating_sub(self.began);
         let mut state = self.queue.state.lock();

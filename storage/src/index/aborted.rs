@@ -10,7 +10,7 @@ use crate::entry::Frame;
 /// An aborted transaction, by its marker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AbortedTransaction {
-    /// The producer.
+    /// The id of the producer whose transaction was aborted.
     pub producer_id: i64,
     /// The first offset of the transaction in this log.
     pub first_offset: Offset,
@@ -48,9 +48,9 @@ impl AbortedTransaction {
     pub(crate) fn encode(&self) -> [u8; ABORTED_BYTES] {
         let mut bytes = [0; ABORTED_BYTES];
         let fields = [self.producer_id, self.first_offset.0, self.marker.0, self.last_stable_offset.0];
-        let (places, _) = bytes.as_chunks_mut();
-        for (place, field) in places.iter_mut().zip(fields) {
-            *place = field.to_be_bytes();
+        let (chunks, _) = bytes.as_chunks_mut();
+        for (chunk, field) in chunks.iter_mut().zip(fields) {
+            *chunk = field.to_be_bytes();
         }
         bytes
     }

@@ -1,7 +1,10 @@
-//! Limits the indexes that are in use. Those that were unused for longest are dropped first.
+//! The cache of open segment indexes.
 //!
-//! An index takes a map, or else a file descriptor, or memory if it had to be rebuilt. Each counts as a share of one
-//! limit.
+//! An open index takes a memory map, or else a file descriptor, or heap memory if it had to be rebuilt, and a store may
+//! have too many segments to keep all open. So each index counts as a share of one limit, and the clock algorithm
+//! evicts those that were not used recently.
+//!
+//! Invariant: only an index that can be loaded again is evicted. One whose file is about to be deleted is pinned.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +18,7 @@ use crate::disk::map::max_maps;
 use crate::error::StorageError;
 use crate::limits::{INDEX_MAPS, OPEN_INDEXES};
 
-/// Indexes that can be opened again at any time.
+/// A size-limited cache of open segment indexes.
 pub(crate) struct IndexCache {
     limit_bytes: usize,
     held: Mutex<Held>,
@@ -25,7 +28,7 @@ pub(crate) struct IndexCache {
 #[derive(Default)]
 struct Held {
     bytes: usize,
-    /// A clock queue: an index that was used since its last turn stays for another round.
+    /// The eviction order (clock algorithm): an index that was used since its last check gets a second chance.
     queue: VecDeque<Entry>,
 }
 
@@ -55,7 +58,7 @@ impl IndexSlot {
         self.is_pinned.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it holds an index that was rebuilt and is not in a file yet.
+    /// Whether the slot holds an index that was rebuilt and is not in a file yet.
     pub(crate) fn is_rebuilt(&self) -> bool {
         self.index.lock().as_ref().is_some_and(|index| index.is_rebuilt())
     }
@@ -74,13 +77,13 @@ impl IndexCache {
         load: impl FnOnce() -> Result<IndexFile, StorageError>,
     ) -> Result<Arc<IndexFile>, StorageError> {
         slot.is_used.store(true, Ordering::Relaxed);
-        let mut place = slot.index.lock();
-        if let Some(index) = place.as_ref().filter(|index| is_usable(index)) {
+        let mut cached = slot.index.lock();
+        if let Some(index) = cached.as_ref().filter(|index| is_usable(index)) {
             return Ok(Arc::clone(index));
         }
         let index = Arc::new(load()?);
-        *place = Some(Arc::clone(&index));
-        drop(place);
+        *cached = Some(Arc::clone(&index));
+        drop(cached);
 
         self.has_rebuilt.fetch_or(index.is_rebuilt(), Ordering::AcqRel);
         self.hold(Entry { slot: Arc::downgrade(slot), index: Arc::downgrade(&index), bytes: self.share_of(&index) });
@@ -125,15 +128,15 @@ impl Entry {
     fn drop_if_idle(&self) -> bool {
         let Some(slot) = self.slot.upgrade() else { return true };
         // Another thread may be rebuilding it right now.
-        let Some(mut place) = slot.index.try_lock() else { return false };
-        let is_there = place.as_ref().is_some_and(|index| std::ptr::eq(Arc::as_ptr(index), self.index.as_ptr()));
+        let Some(mut cached) = slot.index.try_lock() else { return false };
+        let is_there = cached.as_ref().is_some_and(|index| std::ptr::eq(Arc::as_ptr(index), self.index.as_ptr()));
         if !is_there || slot.is_pinned.load(Ordering::Relaxed) {
             return true;
         }
         if slot.is_used.swap(false, Ordering::Relaxed) {
             return false;
         }
-        *place = None;
+        *cached = None;
         true
     }
 }

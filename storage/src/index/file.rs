@@ -1,4 +1,7 @@
-//! The index file of a segment: pages of 4 KiB, each with a CRC-32 in its last 4 bytes.
+//! The index file of a segment.
+//!
+//! An index is too large to read and verify whole for one lookup. So it consists of pages of 4 KiB, each with a CRC-32
+//! in its last 4 bytes, and a lookup verifies only the pages that it uses.
 //!
 //! ```text
 //! page 0    "HWIX", version (3) u8, 3 bytes zero, segment bytes u64, first index u64, next index u64, base offset i64,
@@ -16,6 +19,8 @@
 //!
 //! Opening a file reads only its header. A file with a damaged page, or one that does not match its segment, is rebuilt
 //! from the segment.
+//!
+//! Invariant: the file holds nothing that cannot be rebuilt from its segment, so it needs no fsync.
 
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
@@ -36,10 +41,10 @@ const MAGIC: &[u8; 4] = b"HWIX";
 const VERSION: u8 = 3;
 /// The version without aborted transactions.
 const VERSION_WITHOUT_ABORTED: u8 = 2;
-/// The version whose timestamps are only claimed by batch headers.
+/// The index file version whose timestamps are taken from batch headers, without checking the records.
 const VERSION_WITH_CLAIMS: u8 = 1;
-/// A search tries this many pages next to the one at which the last search ended, before it halves. Consumers move
-/// by about two pages with each fetch.
+/// How many pages next to the last result a search tries before it falls back to binary search. Consumers move by about
+/// two pages with each fetch.
 const NEAR_PAGES: usize = 4;
 
 const _: () = assert!(
@@ -66,11 +71,11 @@ pub(crate) struct Summary {
 /// Known timestamps of a segment. `i64::MIN` stands for none.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct IndexTimestamps {
-    /// The number of bytes whose records were read.
+    /// The number of segment bytes whose records were read to find their timestamps.
     pub(crate) read_to: u64,
     /// The highest timestamp among the records that were read.
     pub(crate) max: i64,
-    /// The highest timestamp that later headers claim.
+    /// The highest timestamp in the headers of batches whose records were not read yet.
     pub(crate) max_claimed: i64,
 }
 
@@ -95,7 +100,7 @@ pub(crate) struct IndexFile {
     aborted: Section<AbortedTransaction>,
 }
 
-/// The pages with one kind of items.
+/// The range of pages in an index file that holds one kind of item, such as rows or aborted transactions.
 struct Section<T> {
     first_page: usize,
     count: usize,
@@ -104,10 +109,10 @@ struct Section<T> {
     item: PhantomData<T>,
 }
 
-/// What a section consists of.
+/// An element of a section of an index file: a row, an internal frame, an aborted transaction or a term.
 trait Item: Copy {
     const BYTES: usize;
-    /// The last 4 bytes of a page are its CRC, and the 4 before them are never used.
+    /// How many items fit into a page. Its last 4 bytes are the CRC, and the 4 before them are unused.
     const PER_PAGE: usize = (PAGE - 8) / Self::BYTES;
 
     fn get(bytes: &[u8]) -> Self;
@@ -179,21 +184,22 @@ impl IndexFile {
     pub(crate) fn first_timestamp(&self) -> Result<Option<i64>, StorageError> {
         let before = self.search(&self.rows, |row| row.max_timestamp_before < 0)?;
         let mut first = None;
-        self.visit(&self.rows, before.map_or(0, |(place, _)| place + 1), &mut |row| {
+        self.visit(&self.rows, before.map_or(0, |(item_number, _)| item_number + 1), &mut |row| {
             first = Some(row.max_timestamp_before);
             false
         })?;
         Ok(first)
     }
 
-    /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it never did.
+    /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it reached the
+    /// end.
     pub(crate) fn visit_internal(
         &self,
         from: u64,
         visit: &mut dyn FnMut(InternalFrame) -> bool,
     ) -> Result<bool, StorageError> {
         let before = self.search(&self.internal, |frame| frame.position < from)?;
-        self.visit(&self.internal, before.map_or(0, |(place, _)| place + 1), visit)
+        self.visit(&self.internal, before.map_or(0, |(item_number, _)| item_number + 1), visit)
     }
 
     /// Visits the aborted transactions whose markers are at or after `from`, until `visit` returns `false`. Returns
@@ -204,7 +210,7 @@ impl IndexFile {
         visit: &mut dyn FnMut(AbortedTransaction) -> bool,
     ) -> Result<bool, StorageError> {
         let before = self.search(&self.aborted, |aborted| aborted.marker < from)?;
-        self.visit(&self.aborted, before.map_or(0, |(place, _)| place + 1), visit)
+        self.visit(&self.aborted, before.map_or(0, |(item_number, _)| item_number + 1), visit)
     }
 
     fn read_header(path: &Path, pages: Pages, length: usize) -> Result<Self, StorageError> {
@@ -251,7 +257,7 @@ impl IndexFile {
         Ok(Self { summary, path: path.to_owned(), pages, rows, internal, terms, aborted })
     }
 
-    /// Returns the last item for which `is_before` holds, with its place in the section.
+    /// Returns the last item for which `is_before` holds, with its number in the section.
     fn search<T: Item>(
         &self,
         section: &Section<T>,
@@ -266,9 +272,9 @@ impl IndexFile {
             number = if tried < NEAR_PAGES { number.clamp(low, high - 1) } else { low + (high - low) / 2 };
             tried += 1;
             let page = self.pages.read(&self.path, section.first_page + number)?;
-            let item = |place: usize| T::get(&page[place * T::BYTES..][..T::BYTES]);
+            let item = |item_number: usize| T::get(&page[item_number * T::BYTES..][..T::BYTES]);
             let count = section.count_in(number);
-            let before = partition_point(count, |place| is_before(&item(place)));
+            let before = partition_point(count, |item_number| is_before(&item(item_number)));
             if before == 0 {
                 high = number;
                 continue;
@@ -280,21 +286,22 @@ impl IndexFile {
         Ok(found)
     }
 
-    /// Visits the items from a place on, until `visit` returns `false`. Returns whether it never did.
+    /// Visits the items of a section from a given one on, until `visit` returns `false`. Returns whether it reached the
+    /// end.
     fn visit<T: Item>(
         &self,
         section: &Section<T>,
-        mut place: usize,
+        mut item_number: usize,
         visit: &mut dyn FnMut(T) -> bool,
     ) -> Result<bool, StorageError> {
-        while place < section.count {
-            let number = place / T::PER_PAGE;
+        while item_number < section.count {
+            let number = item_number / T::PER_PAGE;
             let page = self.pages.read(&self.path, section.first_page + number)?;
-            let mut items = page.chunks_exact(T::BYTES).take(section.count_in(number)).skip(place % T::PER_PAGE);
+            let mut items = page.chunks_exact(T::BYTES).take(section.count_in(number)).skip(item_number % T::PER_PAGE);
             if !items.all(|bytes| visit(T::get(bytes))) {
                 return Ok(false);
             }
-            place = (number + 1) * T::PER_PAGE;
+            item_number = (number + 1) * T::PER_PAGE;
         }
         Ok(true)
     }
@@ -314,12 +321,12 @@ impl<T: Item> Section<T> {
         Self { first_page, count, searched: AtomicUsize::new(0), item: PhantomData }
     }
 
-    /// The page after its last one.
+    /// The number of the first page after this section.
     fn end_page(&self) -> usize {
         self.first_page + self.count.div_ceil(T::PER_PAGE)
     }
 
-    /// How many items one of its pages holds.
+    /// How many items the page with this number holds.
     fn count_in(&self, number: usize) -> usize {
         (self.count - number * T::PER_PAGE).min(T::PER_PAGE)
     }
@@ -427,7 +434,7 @@ fn put_section<T: Item>(pages: &mut BytesMut, items: &[T]) {
     }
 }
 
-/// Returns how many of the first items fulfil a condition that none of the others does.
+/// Returns how many leading items satisfy a predicate, by binary search. None of the later items may satisfy it.
 fn partition_point(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
     let mut low = 0;
     let mut high = count;

@@ -1,10 +1,15 @@
-//! Overwrites old entries with zeros. Otherwise a deleted record would stay until its place is reused, on a quiet node for good.
+//! Overwrites the journal's old entries with zeros.
+//!
+//! The journal holds copies of records. Without erasure, a deleted record would stay until its part of the file is
+//! reused, which on an idle node is never.
 //!
 //! An erasure marks all entries so far, and continues in another file. Checkpoints then free the marked files as usual. These stay
 //! ready for use, and what new records overwrite needs no zeros.
 //!
-//! The first record of a file stays unless it has entries. By its next lap, a start notices that the following file has lost its own
-//! first record (safety rule 6).
+//! The first record of a file stays unless it has entries. From the next lap that it names, recovery notices that the
+//! following file has lost its own first record (safety rule 6).
+//!
+//! Invariant: no journal record that recovery still needs is overwritten.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -14,18 +19,19 @@ use super::Journal;
 use crate::disk::DiskFile;
 use crate::limits::ERASED_PIECE_BYTES;
 
-/// Where a file may have entries, of any lap.
+/// The part of a journal file that may hold log entries, also from earlier uses of the file.
 #[derive(Default)]
 pub(super) struct EntryBytes {
-    /// None is before this position.
+    /// The position before which the file holds no entries.
     start: u64,
-    /// The end of the entries that no erasure has marked yet; 0 if there are none.
+    /// The end position of the log entries in this journal file that are not marked for erasure yet; 0 if there are
+    /// none.
     unmarked_end: u64,
-    /// What is still to be overwritten.
+    /// The byte range of the journal file that an erasure still has to overwrite with zeros.
     marked: Range<u64>,
 }
 
-/// What an erasure does next.
+/// The next step in erasing log entries from the journal files.
 pub(crate) enum ErasureStep {
     /// Write an empty record.
     WriteRecord,
@@ -34,7 +40,8 @@ pub(crate) enum ErasureStep {
 }
 
 impl EntryBytes {
-    /// Assumes entries anywhere in the first `length` bytes, as in a file that an earlier process wrote.
+    /// Assumes that log entries may be anywhere in the first `length` bytes, as in a journal file from an earlier
+    /// process.
     pub(super) fn anywhere(length: u64) -> Self {
         Self { unmarked_end: length, ..Self::default() }
     }
@@ -68,7 +75,7 @@ impl EntryBytes {
 }
 
 impl Journal {
-    /// Asks for an erasure, if there are entries since the last one.
+    /// Requests that log entries be erased from the journal files, if any were written since the last erasure.
     pub(crate) fn request_erasure(&mut self) {
         let mut files = self.free.iter().chain(&self.full).chain([&self.current]);
         self.wants_erasure = files.any(|file| file.entry_bytes.unmarked_end > 0);
@@ -80,9 +87,10 @@ impl Journal {
         self.wants_erasure || files.any(|file| !file.entry_bytes.marked.is_empty())
     }
 
-    /// Returns the next step, which the caller must take before anyone writes a record. `free_bytes` is the room on the disk.
+    /// Returns the next step, which the caller must take before anyone writes a record. `free_bytes` is the free space
+    /// on the disk.
     pub(crate) fn next_erasure_step(&mut self, free_bytes: u64) -> Option<ErasureStep> {
-        if self.wants_erasure && self.has_room_to_switch(free_bytes) {
+        if self.wants_erasure && self.can_switch_files(free_bytes) {
             for file in self.free.iter_mut().chain(&mut self.full).chain([&mut self.current]) {
                 file.entry_bytes.mark(file.length);
             }
@@ -107,8 +115,9 @@ impl Journal {
         Some(ErasureStep::WriteZeros { file: Arc::clone(&file.file), path: file.path.clone(), range })
     }
 
-    /// A file that grows on a full disk would end the process.
-    fn has_room_to_switch(&self, free_bytes: u64) -> bool {
+    /// Whether the journal can continue in another file: a spare one exists, or the disk has space for one. A file that
+    /// grows on a full disk would end the process.
+    fn can_switch_files(&self, free_bytes: u64) -> bool {
         let has_spare =
             self.free.iter().any(|file| file.length >= self.file_bytes && file.usable_after <= self.durable);
         has_spare || free_bytes >= self.file_bytes

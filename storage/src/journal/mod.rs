@@ -1,5 +1,9 @@
-//! The journal: one write-ahead log for all logs of a data directory, in preallocated files that are reused. One sync
-//! makes the new entries of all logs durable.
+//! The journal: one write-ahead log for all logs of a data directory.
+//!
+//! An fsync of each log in each flush would cost one disk operation per partition. Instead, a flush copies the new
+//! entries of all logs into one journal record, and one fsync makes them durable (group commit). Journal files are
+//! preallocated and reused, so that fsync usually has no file length to store. The cost is that journalled bytes are
+//! written twice. Segments are synced later, and a *checkpoint* then records that the copies are no longer needed.
 //!
 //! Invariants:
 //! - Sequence numbers ascend by one across all files. At most one record is written and not yet synced. So each record
@@ -41,7 +45,7 @@ use crate::disk_queue::{DiskQueue, DiskWork};
 use crate::error::{Context, StorageError};
 use crate::limits::{FIRST_JOURNAL_BYTES, FREE_JOURNAL_FILES, FULL_JOURNAL_FILES};
 
-/// A free file is not reused if it is this many times as long as a new one.
+/// A free journal file is not reused if it is this many times as long as a new one.
 const MAX_LENGTH_FACTOR: u64 = 4;
 /// Zeros are written in pieces of this size.
 const ZERO_CHUNK: usize = 1 << 20;
@@ -51,9 +55,9 @@ struct JournalFile {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     length: u64,
-    /// The bytes that it has on the disk. A file that grows towards its `length` has fewer.
+    /// The bytes that the file has on disk. A file that grows towards its `length` has fewer.
     allocated: u64,
-    /// The sequence number of its first record.
+    /// The sequence number of the file's first record.
     first: u64,
     /// A free file may be reused once the record with this number is durable.
     usable_after: u64,
@@ -78,11 +82,12 @@ pub struct Journal {
     /// The file that is being written, and the position in it.
     current: JournalFile,
     position: u64,
-    /// The short first file ended before a spare was ready. The current one grows, so each sync has to store its length too.
+    /// Whether the short first file filled up before a spare was ready. The current file then grows, so each fsync also
+    /// has to store its length.
     waits_for_spare: bool,
-    /// An erasure is due, and has not begun.
+    /// Whether overwriting old entries with zeros was requested, and has not begun.
     wants_erasure: bool,
-    /// An erasure has marked the current file, so the next record goes to another one.
+    /// Whether the next record has to go to another file, because the current one is marked for erasure.
     must_switch: bool,
     lap: u64,
     next_lap: u64,
@@ -93,19 +98,20 @@ pub struct Journal {
     next_number: u64,
     /// The sequence number of the next record.
     sequence: u64,
-    /// All records up to this one are durable.
+    /// The sequence number up to which all records are durable.
     durable: u64,
     newest_log: u64,
     states: BTreeMap<LogId, LogState>,
-    /// The entries in the newest record, for the next one to list.
+    /// The last entry of each log in the newest journal record, which the next record lists as durable.
     newest: Vec<(LogId, EntryId)>,
     file_bytes: u64,
     random: Box<dyn FnMut() -> u64 + Send>,
 }
 
 impl Journal {
-    /// Starts a new journal that begins with the state of every log, durable on return. Reuses a file without records that
-    /// still count, if there is one, so that a node starts on a full disk too. The other files become free.
+    /// Starts a new journal that begins with the state of every log, durable on return. Reuses a file without records
+    /// that recovery still needs, if there is one, so that a node starts on a full disk too. The other files become
+    /// free.
     pub(crate) fn start(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -161,7 +167,7 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Deletes free files from a time when journal files were much longer.
+    /// Deletes free journal files that are much longer than the current setting.
     fn remove_oversized(&mut self) -> Result<(), StorageError> {
         let most = self.file_bytes.saturating_mul(MAX_LENGTH_FACTOR);
         let longer: Vec<JournalFile> = self.free.extract_if(.., |file| file.length > most).collect();
@@ -218,12 +224,12 @@ impl Journal {
         Arc::clone(&self.current.file)
     }
 
-    /// The path of that file, for messages.
+    /// The path of the current journal file, for messages.
     pub fn path(&self) -> &Path {
         &self.current.path
     }
 
-    /// Returns what is known of a log.
+    /// Returns the journal's state for a log.
     pub fn state(&self, log: LogId) -> Option<LogState> {
         self.states.get(&log).copied()
     }
@@ -248,7 +254,7 @@ impl Journal {
         self.full.len()
     }
 
-    /// Returns a log's changes that no checkpoint covers, to repeat them in one record.
+    /// Returns a log's changes that no checkpoint covers, so that they can be rewritten in one new journal record.
     pub fn changes_to_repeat(&self, log: LogId) -> Result<LogChanges, StorageError> {
         let files = self.full.iter().chain([&self.current]).map(|file| file.path.as_path());
         let mut changes = replay::changes_of(&self.disk, files, log)?.to_repeat()?;
@@ -258,7 +264,7 @@ impl Journal {
         Ok(LogChanges { log, changes })
     }
 
-    /// Notes that a log's changes were repeated, so that it needs no full file any more.
+    /// Notes that a log's changes were rewritten to the current journal file, so that it needs no older file any more.
     pub fn release(&mut self, log: LogId) {
         for file in &mut self.full {
             file.entries.remove(&log);
@@ -319,7 +325,8 @@ impl Journal {
         self.free.push(JournalFile::new(number, path, file, length));
     }
 
-    /// Whether the newest record contains entries. Only another record would prove that they are durable.
+    /// Whether the newest record contains entries. Until another record follows, recovery cannot tell damage to it from
+    /// a torn write.
     pub fn needs_proof(&self) -> bool {
         !self.newest.is_empty()
     }
@@ -408,7 +415,7 @@ impl Journal {
         self.write_first_record(&BTreeMap::new())
     }
 
-    /// Takes a free file that may be overwritten, preferably with room for `least` bytes and more. Entries never get
+    /// Takes a free file that may be overwritten, preferably with space for `least` bytes and more. Entries never get
     /// the last one: the checkpoints that free other files need it (safety rule 5).
     fn take_free_file(&mut self, least: u64, is_for_entries: bool) -> Option<JournalFile> {
         let is_usable = |file: &JournalFile| file.usable_after <= self.durable;
@@ -477,7 +484,7 @@ fn holds_entries(logs: &[LogChanges]) -> bool {
 
 /// Creates a file of zeros, durable on return. This is slow, so call it from a background thread. It syncs piece by
 /// piece, so that a flush of the journal never waits for the whole file. Returns `None` and leaves nothing behind if
-/// the file is no longer wanted or there is no room.
+/// the file is no longer wanted or the disk is full.
 pub fn create_zeroed(
     disk: &dyn Disk,
     queue: &DiskQueue,
@@ -518,7 +525,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
-/// Takes the best file to reuse among those without a record that counts, and shortens it if it is much too long.
+/// Takes the best file to reuse among those that recovery no longer needs, and shortens it if it is much too long.
 fn take_unused(
     old: &mut Vec<JournalFile>,
     after: &Replay,

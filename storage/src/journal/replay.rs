@@ -1,5 +1,8 @@
 //! Reads the journal after a stop or crash, and tells a torn tail from damage.
 //!
+//! Both look like a record with a bad CRC. But a torn record was never acknowledged and can be dropped, while dropping
+//! a damaged one would silently lose acknowledged entries.
+//!
 //! The newest record contains the first sequence number that still counts. The records of a file have the same lap, and
 //! their numbers ascend by one, also from one file to the next. Only the last record may be torn: it was never
 //! acknowledged. A bad record before a valid one is damage to the logs that the valid one lists. If several consecutive
@@ -19,7 +22,7 @@ use super::codec::DecodedRecord;
 use super::number_of;
 use super::pending::{PendingChanges, RecordBytes};
 use super::record::{Change, LogId};
-use super::scan::{OpenFile, RecordPlace, ScannedFile, Window, scan, scan_for_start};
+use super::scan::{OpenFile, RecordLocation, ScannedFile, Window, scan, scan_for_start};
 use super::state::LogState;
 use crate::disk::{Disk, OpenMode};
 use crate::error::{Context, StorageError};
@@ -48,22 +51,22 @@ pub struct Replay {
     pub sequence: u64,
     /// The highest log id seen.
     pub highest_log: u64,
-    /// The lap of the next file, if there was any record.
+    /// The random id (lap) that the records of the next journal file will carry. `None` if the journal has no record.
     pub next_lap: Option<u64>,
-    /// Missing records that still count.
+    /// Runs of missing or damaged records that recovery would have needed.
     pub gaps: Vec<MissingRecords>,
-    /// Files without any record that counts.
+    /// Journal files without any record that recovery needs.
     pub unused_files: Vec<PathBuf>,
 }
 
 /// Missing or damaged records before a valid one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MissingRecords {
-    /// The file.
+    /// The journal file in which records are missing.
     pub path: PathBuf,
-    /// The position after the last valid record before them.
+    /// The position after the last valid journal record before the gap.
     pub position: u64,
-    /// How many are missing; `None` if the first record of a file is bad.
+    /// The number of missing journal records; `None` if the first record of a file is bad.
     pub count: Option<u64>,
 }
 
@@ -86,7 +89,7 @@ pub fn replay(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Replay, StorageError> 
     combine(&files)
 }
 
-/// Combines the records of all files.
+/// Merges the records of all scanned journal files into the state to replay.
 pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     let Some(newest) = files.iter().filter_map(|file| file.newest).max_by_key(|header| header.sequence) else {
         return Ok(Replay::default());
@@ -126,10 +129,10 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
     let mut expected = needed_from;
     let mut end_of_previous = None;
     let mut window = None;
-    for (file, place) in records_in_order(files, needed_from) {
-        if place.sequence >= needed_from {
+    for (file, location) in records_in_order(files, needed_from) {
+        if location.sequence >= needed_from {
             // A record before a valid one was durable, so a gap is damage and no torn tail (safety rule 6).
-            let mut missing = place.sequence.saturating_sub(expected);
+            let mut missing = location.sequence.saturating_sub(expected);
             if planted!(GapsNotSeen) {
                 missing = 0;
             }
@@ -139,17 +142,17 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
             }
             // This record lists the logs of the one before it, but of no earlier one.
             replay.all_damaged |= missing > 1;
-            expected = place.sequence.saturating_add(1);
+            expected = location.sequence.saturating_add(1);
 
             window.take_if(|window: &mut Window<'_>| !Arc::ptr_eq(window.file, file));
-            replay.add_record(window.get_or_insert_with(|| Window::new(file)), place, missing == 1)?;
+            replay.add_record(window.get_or_insert_with(|| Window::new(file)), location, missing == 1)?;
         }
-        end_of_previous = Some((&file.path, place.position + place.length));
+        end_of_previous = Some((&file.path, location.position + location.length));
     }
     Ok(replay)
 }
 
-/// Whether a file has a record of that lap among those that do not count.
+/// Whether a file has a record with this lap id, apart from the valid records of the lap that its first record names.
 fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
     let mut window = Window::new(&file.file);
     for position in file.laps.get(&lap).into_iter().flatten() {
@@ -161,13 +164,13 @@ fn has_record_of(file: &ScannedFile, lap: u64) -> Result<bool, StorageError> {
 }
 
 /// Returns the records from a sequence number on, and the one before them in each file, oldest first.
-fn records_in_order(files: &[ScannedFile], from: u64) -> Vec<(&Arc<OpenFile>, &RecordPlace)> {
+fn records_in_order(files: &[ScannedFile], from: u64) -> Vec<(&Arc<OpenFile>, &RecordLocation)> {
     let mut records = Vec::new();
     for file in files {
-        let void = file.records.partition_point(|place| place.sequence < from);
-        records.extend(file.records[void.saturating_sub(1)..].iter().map(|place| (&file.file, place)));
+        let void = file.records.partition_point(|location| location.sequence < from);
+        records.extend(file.records[void.saturating_sub(1)..].iter().map(|location| (&file.file, location)));
     }
-    records.sort_by_key(|(_, place)| place.sequence);
+    records.sort_by_key(|(_, location)| location.sequence);
     records
 }
 
@@ -181,8 +184,8 @@ pub(super) fn changes_of<'a>(
     for path in files {
         let scanned = scan(disk.as_ref(), path, &mut |_, _| {})?;
         let mut window = Window::new(&scanned.file);
-        for place in &scanned.records {
-            replay.add_record(&mut window, place, false)?;
+        for location in &scanned.records {
+            replay.add_record(&mut window, location, false)?;
             replay.logs.retain(|id, _| *id == log);
         }
     }
@@ -194,13 +197,13 @@ impl Replay {
     fn add_record(
         &mut self,
         window: &mut Window<'_>,
-        place: &RecordPlace,
+        location: &RecordLocation,
         one_is_missing: bool,
     ) -> Result<(), StorageError> {
         let file = window.file;
-        let position = place.position;
-        let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == place.sequence);
-        let (DecodedRecord { proven, logs, places, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
+        let position = location.position;
+        let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == location.sequence);
+        let (DecodedRecord { proven, logs, change_ranges, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
 
         // The proof is about the previous record. So it comes before this record's truncations, which may lower the
         // watermark again.
@@ -211,13 +214,13 @@ impl Replay {
         }
 
         let record = RecordBytes { file, position, bytes: &bytes };
-        let mut places = places.into_iter();
+        let mut change_ranges = change_ranges.into_iter();
         for changed in &logs {
             self.highest_log = self.highest_log.max(changed.log.0);
             let log = self.logs.entry(changed.log).or_default();
             let mut follows_append = false;
-            for (change, place) in changed.changes.iter().zip(&mut places) {
-                let counts = log.add_change(change, &record, place, follows_append);
+            for (change, range) in changed.changes.iter().zip(&mut change_ranges) {
+                let counts = log.add_change(change, &record, range, follows_append);
                 follows_append = match change {
                     Change::Append(_) => counts,
                     Change::HardState(_) => follows_append,
@@ -236,24 +239,24 @@ impl ReplayedLog {
         if self.watermark.index < checkpoint.index { checkpoint } else { self.watermark }
     }
 
-    /// Adds the change at this place of a record. Returns whether it counts.
+    /// Adds the change that occupies this range of a record. Returns `false` if it is obsolete.
     fn add_change(
         &mut self,
         change: &Change,
         record: &RecordBytes<'_>,
-        place: Range<usize>,
+        range: Range<usize>,
         follows_append: bool,
     ) -> bool {
         if !self.state.update(change) {
             return false;
         }
         match change {
-            Change::Append(_) => self.changes.add(change, record, place, follows_append),
+            Change::Append(_) => self.changes.add(change, record, range, follows_append),
             Change::Truncate(end) => {
                 if self.watermark.index > end.last.index {
                     self.watermark = end.last;
                 }
-                self.changes.add(change, record, place, false);
+                self.changes.add(change, record, range, false);
             }
             Change::Checkpoint(checkpoint) => {
                 self.watermark = self.state.last.min(self.watermark.max(checkpoint.last));
@@ -274,13 +277,13 @@ impl ReplayedLog {
 }
 
 /// Writes a record again and syncs it. A sync alone would skip pages that an earlier sync failed to write.
-fn rewrite_record(disk: &Arc<dyn Disk>, read_from: &OpenFile, place: &RecordPlace) -> Result<(), StorageError> {
+fn rewrite_record(disk: &Arc<dyn Disk>, read_from: &OpenFile, location: &RecordLocation) -> Result<(), StorageError> {
     if planted!(NewestRecordNotWrittenAnew) {
         return Ok(());
     }
     let path = &read_from.path;
     let file = disk.open(path, OpenMode::ReadWrite).context("open", path)?;
-    let bytes = read_from.read(place.position, usize::try_from(place.length).unwrap_or_default())?;
-    file.write_at(&[&bytes], place.position).context("write", path)?;
+    let bytes = read_from.read(location.position, usize::try_from(location.length).unwrap_or_default())?;
+    file.write_at(&[&bytes], location.position).context("write", path)?;
     file.sync_data().context("sync", path)
 }

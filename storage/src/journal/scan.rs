@@ -10,7 +10,7 @@
 //!
 //! The scan does not stop at the first bad record, because only what follows tells a torn write from corruption. A bad
 //! last record may never have been acknowledged. One before a good record was durable, and ending the log there would
-//! silently drop acknowledged entries. This file only collects the evidence, and `replay.rs` judges it.
+//! silently drop acknowledged entries. This file only collects the evidence, and `replay.rs` interprets it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -35,21 +35,22 @@ pub(crate) struct OpenFile {
 /// Where the valid records of a file are.
 pub(crate) struct ScannedFile {
     pub(crate) file: Arc<OpenFile>,
-    pub(super) records: Vec<RecordPlace>,
-    /// The header of the last one.
+    pub(super) records: Vec<RecordLocation>,
+    /// The header of the file's last valid record.
     pub(super) newest: Option<Header>,
-    /// Where the last valid record is followed by an invalid one of the same lap.
+    /// The position of a torn write: where the last valid record is followed by an invalid one from the same use of the
+    /// file.
     pub(crate) torn: Option<u64>,
-    /// The positions of other blocks that may begin a record, by lap.
+    /// The positions of other blocks that may begin a journal record, by the id of the file's use (lap).
     pub(super) laps: BTreeMap<u64, Vec<u64>>,
 }
 
 /// Where a valid record is.
 #[derive(Clone, Copy)]
-pub(super) struct RecordPlace {
+pub(super) struct RecordLocation {
     pub(super) sequence: u64,
     pub(super) position: u64,
-    /// Including padding.
+    /// The record's length in bytes, including padding.
     pub(super) length: u64,
 }
 
@@ -60,8 +61,8 @@ pub(super) struct Window<'a> {
     bytes: Bytes,
 }
 
-/// Visits the valid records of a file's newest lap, with their positions. After a bad record, searches for later ones of
-/// the same lap.
+/// Visits the valid records from a journal file's newest use (lap), with their positions. After a bad record, searches
+/// for later ones from the same use.
 pub(crate) fn scan(
     disk: &dyn Disk,
     path: &Path,
@@ -70,7 +71,8 @@ pub(crate) fn scan(
     scan_open_file(OpenFile::open(disk, path)?, 0, visit)
 }
 
-/// Scans all files of a journal, but only the beginning of those whose records no longer count. Most of its bytes are in those.
+/// Scans all files of a journal for recovery. Reads only the beginning of files that are no longer needed, which hold
+/// most of the bytes.
 pub(super) fn scan_for_start(disk: &dyn Disk, paths: &[PathBuf]) -> Result<Vec<ScannedFile>, StorageError> {
     let mut files = Vec::new();
     for path in paths {
@@ -116,11 +118,11 @@ fn scan_open_file(
         let found = if may_count { window.record(position, newest.map(|header| header.lap))? } else { None };
         match found.filter(|(record, _)| newest.is_none_or(|before| before.sequence < record.header.sequence)) {
             Some((record, _)) => {
-                let place = RecordPlace { sequence: record.header.sequence, position, length: record.length };
+                let location = RecordLocation { sequence: record.header.sequence, position, length: record.length };
                 newest = Some(record.header);
-                records.push(place);
+                records.push(location);
                 visit(position, record);
-                position += place.length;
+                position += location.length;
             }
             None => {
                 // With these, the replay can tell that a file with a bad first record was already in use.
@@ -158,7 +160,7 @@ impl OpenFile {
         Ok(Bytes::from(bytes))
     }
 
-    /// The error for bytes that were valid when they were read first.
+    /// Returns the error for journal bytes that were valid when first read, and have changed since.
     pub(super) fn changed(&self, position: u64) -> StorageError {
         StorageError::corrupt(&self.path, position, "a record changed while the journal was being read")
     }
@@ -175,7 +177,8 @@ impl<'a> Window<'a> {
         Self { file, position: 0, bytes: Bytes::new() }
     }
 
-    /// Returns the record at a position with its bytes, if it is valid and has that lap.
+    /// Returns the journal record at a position with its bytes, if it is valid and from the given use of the file
+    /// (`lap`).
     pub(super) fn record(
         &mut self,
         position: u64,
@@ -201,7 +204,7 @@ impl<'a> Window<'a> {
     }
 }
 
-/// A journal of a newer version must not be taken for a torn one.
+/// Fails if a record has a newer format version, so that it is not mistaken for a torn write.
 fn check_version(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
     match version_of(bytes) {
         Some(found) if found > VERSION => {

@@ -1,25 +1,33 @@
-//! How much background work may run. It goes to the device in small pieces, so that a flush waits for a piece or two.
+//! How much background work may run.
+//!
+//! A flush waits behind all I/O that is already at the device. So background work goes there in small *pieces*, and a
+//! *window* limits the bytes in flight to what the disk does in a short time. A flush then waits for a piece or two.
+//! Low-priority work is also throttled while write-back lags or syncs saturate the disk.
+//!
+//! Invariant: more than two pieces are in flight only if they fitted into the window when the last one began.
 
 use std::time::Duration;
 
 use super::{DiskPolicy, DiskWork};
 use crate::limits::LARGEST_WINDOW_BYTES;
 
-/// This many pieces share the window. They may run whatever their size, so that one file that hangs does not stop all work.
+/// How many background reads or writes (pieces) share the window. This many may run whatever their size, so that one
+/// hanging file does not stop all work.
 pub(crate) const PIECES: u64 = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Background {
     running_pieces: u64,
     running_bytes: u64,
-    /// The bytes of the pieces that the running flush has found at the device, and of those begun since.
+    /// The bytes of background I/O that were in flight when the running flush began, or have begun since. `None`
+    /// between flushes.
     begun_during_flush: Option<u64>,
     last_flush_ended: Duration,
-    /// No piece was at the device at any time during the last flush.
+    /// Whether no background I/O was in flight at any time during the last flush.
     pub(super) was_flush_alone: bool,
     /// When the next piece of throttled work may start.
-    next_yielding_turn: Duration,
-    /// Until when low-priority work counts as running unthrottled.
+    next_throttled_start: Duration,
+    /// The time until which low-priority background I/O counts as running without a throttle.
     unthrottled_until: Duration,
 }
 
@@ -32,12 +40,13 @@ impl DiskPolicy {
         self.window_of(if has_flushes { estimate.window_time() } else { estimate.rate_time() })
     }
 
-    /// Returns the size that the next piece should have.
+    /// Returns the size in bytes for the next read or write of background work.
     pub fn piece_bytes(&self, now: Duration) -> u64 {
         self.window_bytes(now) / PIECES
     }
 
-    /// Returns how long a piece has to pause before it joins its line. Only low-priority work pauses, and only for producers.
+    /// Returns how long background I/O has to pause before it queues. Only low-priority work is throttled, and only in
+    /// favour of producers.
     pub fn plan_pause(&mut self, work: DiskWork, bytes: u64, now: Duration) -> Duration {
         // A disk whose clock stands still takes no time.
         if !work.can_wait() || now.is_zero() {
@@ -50,13 +59,13 @@ impl DiskPolicy {
         }
 
         // That is a fifth of the rate, or a window for each flush.
-        let turn = self.background.next_yielding_turn.max(now);
+        let start = self.background.next_throttled_start.max(now);
         let part_of_window = bytes as f64 / self.window_of(estimate.window_time()) as f64;
-        self.background.next_yielding_turn = turn + estimate.flush_time().mul_f64(part_of_window);
-        turn - now
+        self.background.next_throttled_start = start + estimate.flush_time().mul_f64(part_of_window);
+        start - now
     }
 
-    /// Whether a piece of this size may go to the device now.
+    /// Whether background I/O of this size may go to the device now.
     pub fn has_room_for(&self, bytes: u64, now: Duration) -> bool {
         let window_bytes = self.window_bytes(now);
         let background = &self.background;
@@ -66,24 +75,26 @@ impl DiskPolicy {
         background.running_pieces < PIECES || background.running_bytes + bytes <= window_bytes
     }
 
-    /// Returns how long the next piece waits for a running flush. That may hang, or wait for a lock that the waiter holds.
+    /// Returns the longest time that background I/O waits for a running flush. The flush may hang, or need a lock that
+    /// the waiter holds.
     pub fn patience(&self) -> Duration {
         2 * self.estimate().flush_time()
     }
 
-    /// Lets another window begin during the running flush, because the next piece has waited for [`Self::patience`].
+    /// Allows another window of background I/O during the running flush, because the next piece has waited for
+    /// [`Self::patience`].
     pub fn record_lost_patience(&mut self) {
         self.background.begun_during_flush = self.background.begun_during_flush.and(Some(0));
     }
 
-    /// Notes that a piece goes to the device.
+    /// Records that a background read or write of this size goes to the device.
     pub fn begin_piece(&mut self, bytes: u64) {
         self.background.running_pieces += 1;
         self.background.running_bytes += bytes;
         self.background.begun_during_flush = self.background.begun_during_flush.map(|begun| begun + bytes);
     }
 
-    /// Notes that the device has done a piece.
+    /// Records that a background read or write has completed.
     pub fn end_piece(&mut self, work: DiskWork, bytes: u64, took: Duration, now: Duration) {
         self.background.running_pieces -= 1;
         self.background.running_bytes -= bytes;
@@ -95,18 +106,18 @@ impl DiskPolicy {
         self.record_work(bytes, took, now);
     }
 
-    /// Whether any piece is at the device.
+    /// Whether any background I/O is in flight.
     pub fn is_busy(&self) -> bool {
         self.background.running_pieces > 0
     }
 
-    /// Lets only one window of work begin until [`Self::end_flush`]. A flush that syncs segments needs the device many times, and
-    /// would wait behind a window each time.
+    /// Allows only one window of background I/O until [`Self::end_flush`]. A flush that syncs segments needs the device
+    /// many times, and would wait behind a window each time.
     pub fn begin_flush(&mut self) {
         self.background.begun_during_flush = Some(self.background.running_bytes);
     }
 
-    /// Lets no more work begin during the running flush.
+    /// Keeps further background I/O from starting during the running flush.
     pub fn hold_back_work(&mut self) {
         self.background.begun_during_flush = self.background.begun_during_flush.and(Some(LARGEST_WINDOW_BYTES));
     }
@@ -122,7 +133,7 @@ impl DiskPolicy {
         now < self.background.unthrottled_until
     }
 
-    /// Returns the bytes that the disk does in this time, within the limits of a window.
+    /// Returns the bytes that the disk transfers in this time, clamped to the limits for background I/O in flight.
     pub(super) fn window_of(&self, time: Duration) -> u64 {
         self.estimate().bytes_in(time).clamp(self.sizes.window_bytes, LARGEST_WINDOW_BYTES)
     }

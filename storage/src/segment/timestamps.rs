@@ -34,23 +34,23 @@ use crate::error::{StorageError, if_readable};
 use crate::index::file::{IndexFile, IndexTimestamps};
 use crate::limits::INFLATED_BYTES;
 
-/// Bytes to read before looking again at what others appended or truncated.
+/// How many bytes to scan for timestamps before checking for concurrent appends and truncations.
 const PIECE_BYTES: u64 = 4 << 20;
 
 /// What is known of the timestamps in a segment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SegmentTimestamps {
-    /// All records before this were read.
+    /// The position up to which the timestamps of all records were read.
     read_to: Cursor,
-    /// The highest timestamp before `read_to`.
+    /// The highest timestamp among the records before the position `read_to`.
     max: Option<i64>,
-    /// The highest timestamp that later headers claim.
+    /// The highest timestamp in the headers of batches whose records were not read yet.
     max_claimed: Option<i64>,
     /// The first timestamp.
     first: Option<i64>,
-    /// How often what was read became void, as by a truncation.
+    /// A version number that rises when a truncation or a reset invalidates the timestamps that were read.
     truncations: u32,
-    /// Whether an older version sealed the segment, which trusted the headers.
+    /// Whether an older release sealed the segment, taking timestamps from batch headers without checking the records.
     is_only_claimed: bool,
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn max_timestamp_of(frame: &Frame<'_>, total: usize) -> Result<Option
     Ok(Some(times.map_or(header.claimed_timestamp(), |times| times.newest)))
 }
 
-/// Same as [`max_timestamp_of`], but `None` if that would need decompression.
+/// Returns the highest timestamp of a batch's records, or `None` if that would need decompression.
 pub(crate) fn cheap_max_timestamp(frame: &Frame<'_>, total: usize) -> Option<i64> {
     let Frame::Batch(header, _) = frame else { return None };
     let is_plain = header.is_log_append_time() || header.compression() == Ok(Compression::None);
@@ -131,12 +131,12 @@ impl SegmentTimestamps {
         }
     }
 
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// Returns the segment's highest timestamp, partly taken from batch headers without checking their records.
     pub(super) fn highest(&self) -> Option<i64> {
         self.max.max(self.max_claimed)
     }
 
-    /// Whether all `end` bytes were read, or a timestamp that is `until` or later.
+    /// Whether no more timestamps need to be read: all `end` bytes were read, or one at or after `until` was found.
     pub(super) fn is_certain(&self, end: u64, until: i64) -> bool {
         self.read_to.position == end || self.max.is_some_and(|newest| newest >= until)
     }
@@ -145,7 +145,8 @@ impl SegmentTimestamps {
         self.is_only_claimed
     }
 
-    /// Corrects the first timestamp by one that a row shows. Without the rows, the highest one stands in for it.
+    /// Lowers the segment's first timestamp to one from an index row. Until the rows are read, the highest timestamp
+    /// stands in for the first.
     pub(super) fn lower_first(&mut self, early: Option<i64>) {
         self.first = self.first.into_iter().chain(early).min();
     }
@@ -158,7 +159,8 @@ impl SegmentTimestamps {
         }
     }
 
-    /// Moves the cursor. At the segment's end, the exact maximum replaces the estimate.
+    /// Advances the position up to which timestamps were read. At the segment's end, the exact maximum replaces the
+    /// estimate.
     fn reach(&mut self, upto: Cursor, end: u64) {
         self.read_to = upto;
         if upto.position == end {
@@ -168,12 +170,12 @@ impl SegmentTimestamps {
 }
 
 impl SegmentContent {
-    /// The highest timestamp; part of it may only be claimed by headers.
+    /// Returns the segment's highest timestamp, partly taken from batch headers without checking their records.
     pub(crate) fn max_timestamp(&self) -> Option<Timestamp> {
         self.timestamps.highest().map(Timestamp)
     }
 
-    /// Whether the highest timestamp was read from the records, or at least one that is `until` or later.
+    /// Whether the timestamps of all records were read, or one was found that is `until` or later.
     pub(crate) fn is_max_timestamp_certain(&self, until: i64) -> bool {
         self.timestamps.is_certain(self.end, until)
     }
@@ -184,7 +186,7 @@ impl SegmentContent {
         self.timestamps.first.map(Timestamp)
     }
 
-    /// The records before this position were read.
+    /// The position up to which the timestamps of all records were read.
     pub(crate) fn timestamps_read_to(&self) -> u64 {
         self.timestamps.read_to.position
     }
@@ -200,7 +202,7 @@ impl SegmentContent {
         }
     }
 
-    /// Lets all records count as unread.
+    /// Forgets which timestamps were read, so that the records are read again from `start`.
     pub(super) fn read_timestamps_again(&mut self, start: Cursor) {
         let times = &mut self.timestamps;
         times.read_to = start;
@@ -275,9 +277,9 @@ impl Segment {
             before.push((reached.position, newest.unwrap_or(i64::MIN)));
             let first = rows.rows.partition_point(|row| row.position < from.position);
             for row in rows.rows.iter_mut().skip(first).take_while(|row| row.position <= reached.position) {
-                if let Ok(place) = before.binary_search_by_key(&row.position, |(position, _)| *position) {
+                if let Ok(found_at) = before.binary_search_by_key(&row.position, |(position, _)| *position) {
                     row.max_timestamp_before =
-                        before.get(place).map_or(row.max_timestamp_before, |(_, newest)| *newest);
+                        before.get(found_at).map_or(row.max_timestamp_before, |(_, newest)| *newest);
                 }
             }
             content.timestamps.max = newest;

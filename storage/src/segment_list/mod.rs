@@ -24,7 +24,7 @@ use crate::segment::Segment;
 pub(crate) struct SegmentList {
     home: Arc<Home>,
     listed: Vec<Arc<ListedSegment>>,
-    /// Oldest first. The last one is the active segment.
+    /// The sealed segments that still wait for a sync, oldest first, and then the active segment.
     unsettled: Vec<Arc<Segment>>,
 }
 
@@ -49,7 +49,7 @@ impl SegmentList {
         self.unsettled.last()
     }
 
-    /// The active segment, and before it the sealed ones that wait for a sync.
+    /// Returns the segments that must stay loaded: the sealed ones that wait for an fsync, and the active one.
     pub(crate) fn unsettled(&self) -> &[Arc<Segment>] {
         &self.unsettled
     }
@@ -64,7 +64,7 @@ impl SegmentList {
         self.unsettle(segment);
     }
 
-    /// Leaves the sealed segments to the cache once they are synced and have their index.
+    /// Makes sealed segments evictable by the cache, once they are synced and have their index file.
     pub(crate) fn settle(&mut self) {
         let sealed = self.unsettled.len().saturating_sub(1);
         let settled = self.unsettled.extract_if(..sealed, |segment| !segment.needs_sync());
@@ -77,7 +77,7 @@ impl SegmentList {
         self.unsettled.shrink_to(2 * self.unsettled.len() + 2);
     }
 
-    /// Removes the active segment. The one before it takes its place, and stays sealed until it is truncated.
+    /// Removes the active segment. The previous one becomes active, but stays sealed until it is truncated.
     pub(crate) fn pop(&mut self) -> Option<Arc<Segment>> {
         self.listed.pop();
         let removed = self.unsettled.pop();
@@ -90,8 +90,8 @@ impl SegmentList {
     }
 
     /// Removes sealed segments, and returns them.
-    pub(crate) fn remove(&mut self, places: Range<usize>) -> Vec<Arc<ListedSegment>> {
-        let removed: Vec<_> = self.listed.drain(places).collect();
+    pub(crate) fn remove(&mut self, positions: Range<usize>) -> Vec<Arc<ListedSegment>> {
+        let removed: Vec<_> = self.listed.drain(positions).collect();
         if let (Some(first), Some(last)) = (removed.first(), removed.last()) {
             self.unsettled.retain(|segment| !(first.base_offset..=last.base_offset).contains(&segment.base_offset));
         }
@@ -101,18 +101,18 @@ impl SegmentList {
         removed
     }
 
-    /// Puts a sealed and synced segment in the place of others.
-    pub(crate) fn replace(&mut self, places: Range<usize>, segment: Arc<Segment>) {
+    /// Replaces a range of the list by one sealed and synced segment.
+    pub(crate) fn replace(&mut self, positions: Range<usize>, segment: Arc<Segment>) {
         let listed = ListedSegment::new(&self.home, segment);
-        self.listed.insert(places.end, Arc::clone(&listed));
-        self.remove(places);
+        self.listed.insert(positions.end, Arc::clone(&listed));
+        self.remove(positions);
         listed.allow_unloading();
     }
 
-    /// Returns the place of a loaded segment, unless it was removed or replaced.
-    pub(crate) fn place_of(&self, segment: &Arc<Segment>) -> Option<usize> {
-        let place = self.listed.binary_search_by_key(&segment.base_offset, |listed| listed.base_offset).ok()?;
-        Arc::ptr_eq(&self.listed[place].if_loaded()?, segment).then_some(place)
+    /// Returns the position of a loaded segment in the list, unless it was removed or replaced.
+    pub(crate) fn position_of(&self, segment: &Arc<Segment>) -> Option<usize> {
+        let position = self.listed.binary_search_by_key(&segment.base_offset, |listed| listed.base_offset).ok()?;
+        Arc::ptr_eq(&self.listed[position].if_loaded()?, segment).then_some(position)
     }
 
     pub(crate) fn clear(&mut self) {

@@ -1,4 +1,11 @@
 //! The background work of a store: checkpoints, the reuse of journal files, free space, and checks of old bytes.
+//!
+//! Flushes into the journal leave the segments unsynced, so the journal and the time for recovery would grow without
+//! limit. Each round syncs the logs that have many unsynced bytes, are idle, or still need an old journal file, and
+//! journals their checkpoints. It then frees journal files and preallocates a spare one. An offline log cannot be
+//! synced, so its entries are copied into the current journal file instead.
+//!
+//! Invariant: a journal file is freed only after newer durable records have replaced all that it holds (safety rule 5).
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -117,7 +124,7 @@ impl Store {
         log.0.state.read().next_offset != synced_end
     }
 
-    /// Has one of the next rounds of [`Store::maintain`] sync a log and journal its checkpoint.
+    /// Queues a log, so that one of the next rounds of [`Store::maintain`] syncs it and journals its checkpoint.
     pub fn sync_soon(&self, log: LogHandle) {
         let mut idle = self.idle.lock();
         if idle.iter().all(|other| other.id() != log.id()) {
@@ -125,13 +132,14 @@ impl Store {
         }
     }
 
-    /// Starts a new trust round. Bytes written or checked two rounds ago are checked again before they are sent,
-    /// because another program may have made the kernel read them from the device since. Call this every few minutes.
+    /// Advances the expiry of verified bytes: those written or verified two calls ago are verified again before they
+    /// are sent, because another program may have made the kernel reread them from the device. Call this every few
+    /// minutes.
     pub fn begin_trust_round(&self) {
         self.files.begin_trust_round();
     }
 
-    /// Lets files with an earlier modification time count as written at this one, because the host's clock is behind.
+    /// Treats files with an earlier modification time as written at `time`, because the host's clock is behind.
     pub fn distrust_file_times_before(&self, time: Timestamp) {
         self.files.earliest_file_time.store(time.0, Ordering::Relaxed);
     }
@@ -221,7 +229,7 @@ impl Store {
         });
     }
 
-    /// Creates a spare journal file if that leaves the required free space. Without room for it the store reports too
+    /// Creates a spare journal file if that leaves the required free space. Without space for it, the store reports too
     /// little space, so that records are rejected until a full file can be reused: otherwise the next record could hit
     /// a full disk and end the process.
     fn prepare_spare(&self) -> Result<(), StorageError> {
@@ -238,8 +246,9 @@ impl Store {
         let free = self.disk.space(dir).context("get the free space of", dir)?.free;
         // Free space of the data directory does not help a journal on another disk.
         let floor = if self.has_journal_apart { 0 } else { self.options.free_space_floor_bytes };
-        let has_room = free >= floor.saturating_add(length) && free > self.no_room_at.load(Ordering::Relaxed);
-        if !has_room {
+        let has_space =
+            free >= floor.saturating_add(length) && free > self.spare_failed_at_free_bytes.load(Ordering::Relaxed);
+        if !has_space {
             let missing = if self.has_journal_apart { u64::MAX } else { length };
             self.missing_journal_bytes.store(missing, Ordering::Relaxed);
             return Ok(());
@@ -253,7 +262,7 @@ impl Store {
         match journal::create_zeroed(self.disk.as_ref(), self.journal_queue(), dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
-            None => self.no_room_at.store(free, Ordering::Relaxed),
+            None => self.spare_failed_at_free_bytes.store(free, Ordering::Relaxed),
         }
         Ok(())
     }

@@ -22,7 +22,7 @@ use crate::segment::{Segment, file_name};
 use crate::shared_log::{AllLogs, Progress};
 use crate::snapshots;
 
-/// The incomplete file. It is renamed once all of it is durable.
+/// The name of the partly received file of a log transfer. It is renamed once all of it is durable.
 const PART: &str = "part";
 
 /// A log that is being received.
@@ -63,10 +63,10 @@ impl IncomingTransfer {
         let mut incoming = Self { id, name, manifest, files, dir, missing: Vec::new(), part: None, is_whole: false };
         incoming.remove_others()?;
         let mut missing = Vec::new();
-        for (place, file) in incoming.manifest.files.iter().enumerate().rev() {
+        for (number, file) in incoming.manifest.files.iter().enumerate().rev() {
             // A file has its final name only after it was synced.
             if incoming.check(file).is_err() && !incoming.is_in_use(file, in_use)? {
-                missing.push((place, *file));
+                missing.push((number, *file));
             }
         }
         incoming.missing = missing;
@@ -80,7 +80,7 @@ impl IncomingTransfer {
     /// missing.
     pub fn next_missing(&self) -> Option<(usize, u64)> {
         let position = self.part.as_ref().map_or(0, |(_, position)| *position);
-        self.missing.last().map(|(place, _)| (*place, position))
+        self.missing.last().map(|(number, _)| (*number, position))
     }
 
     /// Adds the next missing bytes, as [`super::OutgoingTransfer::read`] returned them. After an error the file starts
@@ -206,7 +206,7 @@ impl IncomingTransfer {
         Ok(is_same)
     }
 
-    /// Whether it is the last file, which begins with the roll and takes the next entries.
+    /// Whether this is the transfer's last file, which begins with the roll and receives the next appends.
     fn is_written_on(&self, file: &TransferFile) -> bool {
         file.first_index == self.manifest.snapshot.id.index
     }

@@ -24,11 +24,12 @@ pub struct OutgoingTransfer {
     manifest: Manifest,
     dir: PathBuf,
     links: Links,
-    /// The file of the last read, with its number and the place where that read ended.
+    /// The file of the last read, with its number and the position at which that read ended.
     reached: Mutex<Option<(usize, LinkedSegment, Cursor)>>,
 }
 
-/// The pinned files. A log may have very many, so each is opened only while it is read.
+/// Hard links that keep the files of a log while it is sent. There may be very many, so each is opened only while it is
+/// read.
 struct Links {
     files: Arc<OpenFiles>,
     dir: PathBuf,
@@ -40,12 +41,12 @@ struct Links {
 /// A pinned file that is being read.
 struct LinkedSegment {
     segment: Segment,
-    /// Stays loaded, because it shares its trust with `segment`.
+    /// The log's own segment for this file. It stays loaded because it shares the set of verified bytes with `segment`.
     original: Option<Arc<Segment>>,
 }
 
 impl OutgoingTransfer {
-    /// Pins the files of a log as of its newest snapshot.
+    /// Starts an outgoing transfer by hard-linking the files of a log as of its newest snapshot.
     pub(crate) fn pin(log: &SharedLog, dir: PathBuf) -> Result<Self, StorageError> {
         log.check_usable()?;
         let disk = log.files.disk().as_ref();
@@ -121,7 +122,7 @@ impl Links {
 }
 
 impl LinkedSegment {
-    /// Returns the checksum of its first bytes. The original remembers that of a whole sealed segment.
+    /// Returns the checksum of the file's first `bytes`. The original segment caches that of a whole sealed file.
     fn checksum(&self, bytes: u64) -> Result<u32, StorageError> {
         let whole = self.original.as_ref().filter(|original| {
             let overview = original.overview();

@@ -8,8 +8,8 @@ use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
 
 use super::filter::Filter;
 
-/// The beginnings of the topics that brokers and their tools keep for themselves. Those of applications may begin with `__`, too, as
-/// the offsets of Connect often do.
+/// The name prefixes of topics that brokers and their tools keep for themselves. Those of applications may begin with
+/// `__`, too, as the offsets of Connect often do.
 const OF_THE_CLUSTER: [&str; 10] = [
     "__cluster_metadata",
     "__consumer_offsets",
@@ -23,10 +23,11 @@ const OF_THE_CLUSTER: [&str; 10] = [
     "__strimzi",
 ];
 
-/// Whether a mirror of some topics copies the ACLs of others, too. Only mirrors of older releases lack it, and they do.
+/// The setting that makes a mirror of some topics copy the ACLs of all topics. Mirrors of older releases lack it, and
+/// behave as if it were set.
 pub const ALL_ACLS: &str = "all-acls";
 
-/// The settings that are no properties of a client, with their defaults.
+/// The mirror's own settings and their defaults, as opposed to the properties of its Kafka and registry clients.
 const OWN: [(&str, Option<&str>); 11] = [
     (SOURCE, None),
     (REGISTRY, None),
@@ -41,7 +42,7 @@ const OWN: [(&str, Option<&str>); 11] = [
     (USER_GROUPS, None),
 ];
 
-/// The properties of the clients. None names a file, because a node reads no file for a client.
+/// The allowed client properties of a mirror that are not secret. None names a file: nodes read no files for clients.
 const PUBLIC_PROPERTIES: [&str; 13] = [
     "source.security.protocol",
     "source.sasl.mechanism",
@@ -74,7 +75,8 @@ pub struct MirrorSettings {
     pub(super) topics: Filter,
     pub(super) groups: Filter,
     asks_for_all_acls: bool,
-    /// A partition begins at its first record of this time or later, in ms since 1970.
+    /// The time at which copying begins, in ms since 1970: each partition starts at its first record of this time or
+    /// later.
     pub from_ms: Option<i64>,
     /// The bytes that one node may fetch in a second.
     pub(crate) rate: Option<i64>,
@@ -101,7 +103,7 @@ impl MirrorSettings {
         })
     }
 
-    /// Whether it copies only the rights on its own topics.
+    /// Whether the mirror copies only the ACLs of its own topics.
     pub(super) fn narrows_rights(&self) -> bool {
         !self.asks_for_all_acls && !self.topics.matches_all()
     }
@@ -232,7 +234,8 @@ fn known_name(given: &str) -> Option<&'static str> {
     names.find(|name| name.eq_ignore_ascii_case(given.trim()))
 }
 
-/// A whole line with its value may have been given as a name.
+/// Returns the error for an unknown setting. It quotes only the name, since a whole line with a secret may have been
+/// given.
 fn unknown(name: &str) -> String {
     let name = name.trim();
     let end = name.find(|character: char| !character.is_ascii_alphanumeric() && !"._-".contains(character));
@@ -245,7 +248,7 @@ fn unknown(name: &str) -> String {
     format!("a mirror has no setting {shown:.100}: {advice}")
 }
 
-/// Returns a change as the audit log shows it.
+/// Returns a change of mirror settings with secret values hidden, for the audit log.
 pub fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirrorSetting) -> String {
     let Some(name) = known_name(name) else { return "(unknown)".to_owned() };
     match value {

@@ -22,7 +22,7 @@ pub struct Finder {
     has_asked: bool,
 }
 
-/// A stored schema, and an image that has its references.
+/// A stored schema, and a metadata image that contains the schemas it references.
 pub(super) struct LocatedSchema {
     pub(super) id: i32,
     pub(super) definition: Arc<Definition>,
@@ -38,7 +38,7 @@ pub struct FoundSchema {
 }
 
 impl FoundSchema {
-    /// Checks that a node may encode records with it.
+    /// Checks that a node may encode records with this schema.
     pub fn check_rules(&self) -> Result<(), RegistryError> {
         if !has_rules_for_writers(&serde_json::from_str(&self.definition.rule_set).unwrap_or_default()) {
             return Ok(());
@@ -75,13 +75,13 @@ impl Finder {
         unless_stale(self.reader.is_current, stored)
     }
 
-    /// Whether a subject for keys has an id.
+    /// Whether a schema id is registered under a subject for keys.
     pub(crate) fn is_for_keys(&self, id: i32) -> bool {
         let schema = self.reader.image.registry.schema(&self.context, id);
         schema.is_some_and(|schema| schema.holders().any(|holder| holder.subject.name.ends_with("-key")))
     }
 
-    /// Finds a live version, or else the latest.
+    /// Finds a version of a subject that is not deleted, or the latest one if no version is given.
     pub async fn by_subject(&mut self, subject: &str, number: Option<i32>) -> Result<FoundSchema, RegistryError> {
         let subject = SubjectName::parse(subject, &self.context)?;
         if subject.context != self.context {

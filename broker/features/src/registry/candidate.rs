@@ -12,10 +12,12 @@ use uuid::Uuid;
 use super::Reader;
 use super::limits::BORROWED_REFERENCES;
 
-/// The places of the digests in a definition. The third is that of Avro with its references written out, if it has any, or
-/// of Protobuf without the places of its maps.
+/// The index of the digest of a schema as it is stored.
 const STORED: usize = 0;
+/// The index of the digest of a schema's normalized form.
 const NORMALIZED: usize = 1;
+/// The index of the digest of Avro with its references inlined, if it has any, or of Protobuf without the positions of
+/// its maps.
 const THIRD: usize = 2;
 
 /// What a client sends in order to register, look up or test a schema.
@@ -24,9 +26,10 @@ pub struct Submission {
     pub subject: SubjectName,
     pub format: Format,
     pub text: String,
-    /// A version below 1 means the latest.
+    /// The schemas that this one references. A version below 1 means the latest.
     pub references: Vec<Reference>,
-    /// JSON with sorted keys. It is empty if the client wants none, and `None` if it does not say.
+    /// The metadata as JSON with sorted keys. It is empty if the client wants none, and `None` if the client does not
+    /// say.
     pub metadata: Option<String>,
     /// The rule set as JSON with sorted keys. It is empty if the client wants none, and `None` if the client does not
     /// say.
@@ -39,7 +42,7 @@ pub struct Submission {
 }
 
 impl Submission {
-    /// Whether it is Protobuf as a `FileDescriptorProto` in base64.
+    /// Whether the schema is Protobuf as a `FileDescriptorProto` in base64.
     pub fn is_descriptor(&self) -> bool {
         self.format == Format::Protobuf && !self.text.contains([';', '{'])
     }
@@ -51,7 +54,7 @@ pub(super) struct Candidate<'a> {
     pub(super) schema: Schema,
     pub(super) references: Vec<Reference>,
     normalize: bool,
-    /// In the form in which it would be stored.
+    /// The schema's text, in the form in which it would be stored.
     pub(super) printed: String,
     digests: Vec<u8>,
 }
@@ -82,7 +85,8 @@ impl<'a> Candidate<'a> {
         Err(error)
     }
 
-    /// Finds the version that a submission means, also if it breaks a rule for new schemas or leaves out its references.
+    /// Finds the registered version that matches a submitted schema, even if that would be invalid as a new schema or
+    /// omits its references.
     pub(super) fn look_up(
         reader: &Reader,
         submission: &'a Submission,
@@ -110,7 +114,7 @@ impl<'a> Candidate<'a> {
         Err(error)
     }
 
-    /// Finds the newest version of its subject that has this schema, a live one if possible.
+    /// Finds the subject's newest version that has this schema, preferring one that is not deleted.
     pub(super) fn find(&self, reader: &Reader, or_deleted: bool) -> Option<Version> {
         let Submission { subject, format, text, id, version: number, .. } = self.submission;
         let mut forms = vec![self.own_form()];
@@ -134,7 +138,8 @@ impl<'a> Candidate<'a> {
         }
     }
 
-    /// A match in an earlier form counts before one with an earlier version.
+    /// Returns the first version that equals this schema in one of `forms`. The order of the forms takes precedence
+    /// over that of the versions.
     fn first_match(&self, versions: &[&Version], forms: &[usize]) -> Option<Version> {
         for &form in forms {
             for &version in versions {
@@ -146,7 +151,7 @@ impl<'a> Candidate<'a> {
         None
     }
 
-    /// Whether a stored schema is this one. What the submission leaves out may be there.
+    /// Whether a stored schema equals this one. It may also have what the submission leaves out.
     pub(super) fn matches(&self, stored: &Definition) -> bool {
         self.matches_in(stored, self.own_form())
     }
@@ -172,7 +177,8 @@ impl<'a> Candidate<'a> {
             && rule_set.as_ref().is_none_or(|rule_set| *rule_set == stored.rule_set)
     }
 
-    /// Returns what would be stored. Unless it is imported, it takes over the latest version's metadata and rule set.
+    /// Returns the schema definition to store. Unless it is imported, it inherits the latest version's metadata and
+    /// rule set.
     pub(super) fn definition(&self, registry: &Registry) -> Definition {
         let Submission { subject, format, text, metadata, rule_set, id, guid, .. } = self.submission;
         let inherited = if id.is_none() { registry.live_versions(subject).next_back() } else { None };
@@ -247,19 +253,20 @@ impl<'a> Candidate<'a> {
     }
 }
 
-/// Whether a stored version has this format, and breaks a rule for new schemas.
+/// Whether a stored schema version has this format, and would be rejected as a new schema today.
 fn is_irregular(registry: &Registry, version: &Version, format: Format) -> bool {
     let definition = &version.definition;
     let sources = sources::collect(registry, &definition.references).unwrap_or_default();
     definition.format == format.name() && Schema::parse(format, &definition.text, &sources, Checks::All).is_err()
 }
 
-/// Only an old schema may reference a soft-deleted version.
+/// Resolves all references of a submission. Only a schema that was registered before (`is_old`) may reference a
+/// soft-deleted version.
 fn resolve_all(reader: &Reader, submission: &Submission, is_old: bool) -> Result<Vec<Reference>, RegistryError> {
     submission.references.iter().map(|reference| resolve(reader, submission, reference, is_old)).collect()
 }
 
-/// Checks a reference, and replaces "the latest" by its number.
+/// Checks a schema reference, and replaces the version "latest" by its number.
 fn resolve(
     reader: &Reader,
     submission: &Submission,
@@ -282,7 +289,8 @@ fn resolve(
     Ok(Reference { name: name.clone(), target })
 }
 
-/// Returns metadata in which the number of its version is this one, or null. Clients look for a version by that property.
+/// Returns schema metadata with its version property set to this number, or to null. Clients look versions up by that
+/// property.
 fn numbered(metadata: &str, number: Option<i32>) -> String {
     let mut json: serde_json::Value = serde_json::from_str(metadata).unwrap_or_default();
     let Some(property) = json.pointer_mut("/properties/confluent:version") else { return metadata.to_owned() };
@@ -290,8 +298,8 @@ fn numbered(metadata: &str, number: Option<i32>) -> String {
     json.to_string()
 }
 
-fn digest_of(digests: &[u8], place: usize) -> Option<&[u8]> {
-    digests.chunks(SHA256_OUTPUT_LEN).nth(place)
+fn digest_of(digests: &[u8], form: usize) -> Option<&[u8]> {
+    digests.chunks(SHA256_OUTPUT_LEN).nth(form)
 }
 
 fn sorted(mut references: Vec<Reference>) -> Vec<Reference> {

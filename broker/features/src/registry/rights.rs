@@ -28,11 +28,12 @@ pub struct Reader {
     pub image: Arc<Image>,
     session: Arc<Session>,
     client_id: Arc<str>,
-    /// Whether the controller has confirmed the image. Until then, a denial is not final, and not audited.
+    /// Whether the controller has confirmed that the image is current. Until then, a denial is not final, and not
+    /// audited.
     pub is_current: bool,
 }
 
-/// The versions that a search has met, and that the user does not see.
+/// The schema versions that a search has visited, and that the user has no permission to see.
 #[derive(Default)]
 struct HiddenVersions<'a> {
     all: HashSet<&'a VersionName>,
@@ -47,36 +48,38 @@ impl Reader {
         Self { image: shell.image(), shell, session, client_id: client_id.into(), is_current: false }
     }
 
-    /// Returns as whom the user takes turns for work on a submitted schema.
+    /// Returns the identity under which the user gets a fair share of the threads for a submitted schema.
     pub(super) fn party_for(&self, submission: &Submission) -> Party {
         self.party(&submission.subject, &submission.text, &submission.references)
     }
 
-    /// Returns the party as which the user takes turns for work on a stored schema.
+    /// Returns the identity under which the user gets a fair share of the threads for a stored schema.
     pub fn party_for_stored(&self, definition: &Definition) -> Party {
         self.party(&definition.guid, &definition.text, &definition.references)
     }
 
-    /// All large schemas of a user have one share, so that they leave a thread to the small ones.
+    /// Returns the identity for fair scheduling of work on a schema. All large schemas of a user have one share, so
+    /// that they leave a thread to the small ones.
     pub(super) fn party(&self, name: impl Hash, text: &str, references: &[Reference]) -> Party {
         let sources = sources::collect(&self.image.registry, references).unwrap_or_default();
         let bytes = text.len() + sources.iter().map(|source| source.text.len()).sum::<usize>();
         Party::new(self.session.user(), bytes >= LARGE_SCHEMA_BYTES, name)
     }
 
-    /// Takes the newest image, if possible one that has all that was committed before the call.
+    /// Reads the registry from the newest metadata image, after trying to catch up with all commits before the call.
     pub async fn catch_up(&mut self) {
         self.is_current = super::catch_up(&self.shell).await;
         self.image = self.shell.image();
     }
 
-    /// Answers from the newest image.
+    /// Reads the registry from the node's current metadata image, without catching up.
     pub async fn newest<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         self.catch_up().await;
         super::unless_stale(self.is_current, answer(self))
     }
 
-    /// Answers about something that never changes. Asks the controller only before it fails.
+    /// Runs a lookup of something immutable on the current image. Catches up with the controller and retries only if it
+    /// fails.
     pub async fn known<T>(&mut self, answer: impl Fn(&Self) -> Result<T, RegistryError>) -> Result<T, RegistryError> {
         match answer(self) {
             Ok(known) => Ok(known),
@@ -84,7 +87,7 @@ impl Reader {
         }
     }
 
-    /// Whether lists show a subject.
+    /// Whether the user may see a subject in listings.
     pub fn sees(&self, subject: &SubjectName) -> bool {
         self.allows(Operation::Describe, ResourceType::Topic, subject.topic())
     }
@@ -120,14 +123,14 @@ impl Reader {
         schema_id: SchemaId,
     ) -> Result<(&'a str, i32, &'a StoredSchema), RegistryError> {
         let registry = &self.image.registry;
-        let mut places = match schema_id {
+        let mut candidates = match schema_id {
             SchemaId::Id(id) => vec![(context, id)],
             SchemaId::Guid(guid) => registry.ids_of(guid).collect(),
         };
-        places.sort_by_key(|(of, _)| *of != context);
+        candidates.sort_by_key(|(of, _)| *of != context);
 
         let mut hidden = None;
-        for (context, id) in places {
+        for (context, id) in candidates {
             let Some(schema) = registry.schema(context, id) else { continue };
             match self.visible_user(schema.holders()) {
                 Some(subject) => return self.require(Operation::Describe, subject).map(|()| (context, id, schema)),
@@ -135,12 +138,12 @@ impl Reader {
             }
         }
         let Some(holder) = hidden else {
-            let place = if matches!(schema_id, SchemaId::Id(_)) {
+            let in_context = if matches!(schema_id, SchemaId::Id(_)) {
                 format!(" in the context {context:?}")
             } else {
                 String::new()
             };
-            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {schema_id}{place}")));
+            return Err(RegistryError::new(Code::NoSchema, format!("there is no schema with {schema_id}{in_context}")));
         };
         // This is for the audit log. The answer does not tell the name of a subject that the user may not see.
         drop(self.require(Operation::Describe, &holder.subject));
@@ -155,7 +158,7 @@ impl Reader {
         Requester { session: &self.session, client_id: &self.client_id, key }
     }
 
-    /// Finds a subject that the user sees, among these versions and all that reference them.
+    /// Finds a subject that the user may see, among these schema versions and all that reference them.
     fn visible_user<'a>(&'a self, versions: impl IntoIterator<Item = &'a VersionName>) -> Option<&'a SubjectName> {
         let mut hidden = HiddenVersions::default();
         let mut visible = self.first_visible(versions, &mut hidden);
@@ -166,7 +169,7 @@ impl Reader {
         visible
     }
 
-    /// Returns the first subject that the user sees, and adds the versions before it to `hidden`.
+    /// Returns the first subject that the user may see, and adds the versions before it to `hidden`.
     fn first_visible<'a>(
         &self,
         versions: impl IntoIterator<Item = &'a VersionName>,

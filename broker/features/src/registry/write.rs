@@ -19,24 +19,24 @@ use tracing::Level;
 
 use super::{Reader, no_controller, parse_with};
 
-/// A smaller registry accepts schemas even while a node has no free memory.
+/// Up to this total size, the registry accepts new schemas even while a node has no free memory.
 const ALWAYS_ALLOWED_BYTES: u64 = 4 << 20;
 
-/// A user who asks for a change.
+/// A user who requests a change of the schema registry.
 #[derive(Clone)]
 pub struct Writer {
     pub reader: Reader,
-    /// Why the entrance lets this user only read, if so. What is there already can still be registered.
+    /// Why this user may only read, if so. Registering a schema that exists already still succeeds.
     pub refusal: Option<&'static str>,
 }
 
-/// What a request comes to in one image.
+/// The plan for a registry request, based on one image: an immediate result, or an edit to send to the controller.
 pub(super) enum EditPlan<T> {
     Done(T),
     Edit { edit: Edit, detail: String, answer: Answer<T> },
 }
 
-/// Finds the answer in a registry that has the edit, unless that was undone at once.
+/// Computes a request's result from a registry that has its edit. Returns `None` if the edit was undone at once.
 type Answer<T> = Box<dyn FnOnce(&Registry) -> Option<T> + Send>;
 
 impl<T> EditPlan<T> {
@@ -80,7 +80,7 @@ impl Writer {
         .await
     }
 
-    /// Changes the settings of a subject or context. Returns them as they were.
+    /// Changes the registry settings of a subject or context. Returns the previous settings.
     pub async fn configure(
         &mut self,
         subject: &SubjectName,
@@ -119,7 +119,7 @@ impl Writer {
         Ok(edit)
     }
 
-    /// Plans and sends an edit until the controller stores one. Afterwards the reader's image has it.
+    /// Plans and sends a registry edit, retrying until the controller stores it. Afterwards it is visible to this user.
     pub(super) async fn change<T: Send + 'static>(
         &mut self,
         subject: &SubjectName,
@@ -131,9 +131,9 @@ impl Writer {
         let deadline = Instant::now() + CONTROLLER_WAIT;
         let busy = || RegistryError::new(Code::TimedOut, format!("others keep changing {subject}: try again"));
         self.reader.catch_up().await;
-        let _turn = if self.reader.is_current {
-            let turn = timeout_at(deadline, shell.schemas.turn(subject).lock_owned()).await;
-            Some(turn.map_err(|_| busy())?)
+        let _subject_guard = if self.reader.is_current {
+            let guard = timeout_at(deadline, shell.schemas.subject_lock(subject).lock_owned()).await;
+            Some(guard.map_err(|_| busy())?)
         } else {
             None
         };

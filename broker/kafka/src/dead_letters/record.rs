@@ -19,7 +19,7 @@ use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
 /// How often a record is in memory on its way into the topic of dead letters: in a batch, a request, and the node's buffer.
 const COPIES_OF_LETTER: usize = 3;
 
-/// What a letter can have of its record.
+/// The copy of the failed record that a dead letter can include.
 #[derive(Clone)]
 pub(super) enum RecordCopy {
     Whole(Original),
@@ -28,7 +28,7 @@ pub(super) enum RecordCopy {
     Missing,
 }
 
-/// Returns the copy for each of the first records, as many as one write takes.
+/// Reads the failed records to copy into dead letters, as many as fit into one write.
 pub(super) async fn read_copies(
     shell: &Shell,
     queue: &Queue,
@@ -65,7 +65,7 @@ pub(super) async fn read_copies(
     Ok(copies)
 }
 
-/// Builds the letter of a record.
+/// Builds the dead letter for a failed record.
 pub(super) fn build(
     queue: &Queue,
     destination: &DeadLetterTopic,

@@ -82,7 +82,7 @@ impl PeerClients {
         }
     }
 
-    /// Returns the way to a node.
+    /// Returns the dialer that connects to a node.
     pub(super) fn dialer(&self, node_id: i32) -> Option<Arc<Dialer>> {
         self.channels.read().get(&node_id).map(|(dialer, _)| Arc::clone(dialer))
     }
@@ -268,7 +268,7 @@ fn sending_process(request: &Request<Bytes>) -> Option<(i32, u64)> {
     Some((node_id.parse().ok()?, incarnation.parse().ok()?))
 }
 
-/// Whether a process with this access gets an answer to a request.
+/// Whether a peer process with this level of access may send a request.
 fn is_allowed(request: &Bytes, access: PeerAccess) -> bool {
     match access {
         PeerAccess::Full => true,

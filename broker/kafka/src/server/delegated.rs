@@ -17,10 +17,10 @@ use super::connection;
 use super::listener::new_client;
 use super::transport::Transport;
 
-/// The caller that a connection acts for.
+/// The HTTP caller, or the node itself, whose permissions an internal connection uses.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Delegation {
-    /// As in `User:orders`.
+    /// The caller's principal, such as `User:orders`.
     pub principal: String,
     pub name: Option<String>,
     pub address: SocketAddr,
@@ -28,7 +28,7 @@ pub struct Delegation {
 }
 
 impl Delegation {
-    /// The node itself, which may do everything.
+    /// Returns the identity of the node itself, which has all permissions.
     pub fn node() -> Self {
         Self {
             principal: NODE_PRINCIPAL.to_owned(),
@@ -60,7 +60,7 @@ impl Delegation {
     }
 }
 
-/// A running node, which serves such connections.
+/// A running node, which serves the Kafka connections that act for HTTP callers.
 #[derive(Clone)]
 pub struct Delegate {
     pub shell: Arc<Shell>,

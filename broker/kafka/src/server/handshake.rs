@@ -55,20 +55,21 @@ pub(super) enum HandshakeError {
     Proxy(ProxyError),
     #[error("too many requests without a login")]
     TooManyRequests,
-    /// The log has the reason already.
+    /// The login failed, and the reason is already logged.
     #[error("the login failed")]
     Login,
     #[error("{0}")]
     Failed(io::Error),
 }
 
-/// What a listener wants to see before the first request: TLS, a login, or both.
+/// The authentication that a listener requires before the first request: TLS, a SASL login, or both.
 pub struct Entrance {
     certificate: Option<Arc<Certificate>>,
     login: Option<LoginSettings>,
-    /// Connections whose clients are not known yet, the oldest of each address first. Each ends when it is notified.
+    /// Connections whose handshake or login is unfinished, by address, oldest first. Notifying one closes it.
     unfinished: Mutex<BTreeMap<IpAddr, VecDeque<Arc<Notify>>>>,
-    /// When the log got the reason of a closed connection: a client that cannot connect tries again all the time.
+    /// When each reason for closing a connection was last logged for an address. Clients that cannot connect retry all
+    /// the time.
     reported: Mutex<HashMap<(IpAddr, String), Instant>>,
 }
 
@@ -84,7 +85,7 @@ impl Entrance {
         }
     }
 
-    /// Whether the log has not had this reason for an address lately.
+    /// Whether this close reason has not been logged for the address recently.
     fn is_news(&self, address: IpAddr, reason: &impl Display) -> bool {
         let mut reported = self.reported.lock();
         if reported.len() >= REJECTIONS {
@@ -200,7 +201,8 @@ async fn enter(
     Ok((stream, session))
 }
 
-/// Closing a socket with unread bytes resets it, and clients then leave out their hint that the port may lack TLS.
+/// Closes a socket gracefully. Unread bytes would reset it, and clients would then omit their hint that the port may
+/// lack TLS.
 async fn close_in_order(mut stream: ClientSocket) -> io::Result<()> {
     stream.shutdown().await?;
     tokio::io::copy(&mut stream.take(HANDSHAKE_BYTES as u64), &mut tokio::io::sink()).await.map(drop)
@@ -211,7 +213,7 @@ fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {
     session
 }
 
-/// Starts TLS. A client with a certificate is known afterwards.
+/// Runs the TLS handshake. A client that presents a certificate is authenticated afterwards.
 async fn start_tls(
     stream: ClientSocket,
     client: RemoteClient,
@@ -242,7 +244,7 @@ pub(super) fn failed(error: io::Error) -> HandshakeError {
     }
 }
 
-/// A connection whose client is not known yet.
+/// A connection whose client is not authenticated yet.
 struct Unfinished<'a> {
     entrance: &'a Entrance,
     address: IpAddr,
@@ -250,8 +252,8 @@ struct Unfinished<'a> {
 }
 
 impl<'a> Unfinished<'a> {
-    /// Returns nothing if there are too many. Where one address has more of them than this one, its oldest makes room, so that no
-    /// client keeps others out.
+    /// Registers an unfinished connection, or returns `None` if there are too many. If another address has more of
+    /// them, its oldest is evicted instead, so that no client keeps others out.
     fn start(entrance: &'a Entrance, address: IpAddr) -> Option<Self> {
         let address = counted_as(address);
         let mut unfinished = entrance.unfinished.lock();
@@ -288,7 +290,8 @@ impl Drop for Unfinished<'_> {
     }
 }
 
-/// A socket that gives out only so many bytes until the handshake is finished: `rustls` limits each message, but not their number.
+/// A socket that yields a limited number of bytes until the handshake is finished: `rustls` limits each message, but
+/// not their number.
 pub(super) struct BoundedStream {
     socket: ClientSocket,
     left: Option<usize>,

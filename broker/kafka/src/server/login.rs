@@ -32,29 +32,29 @@ use crate::api;
 use crate::api::request::response::Response;
 
 /// Bounds the memory that unknown clients can fill with large tokens.
-static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
+static LARGE_TOKEN_PERMITS: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 
 /// A login in progress: the client has chosen a mechanism.
 pub(super) struct StartedLogin {
     mechanism: SaslMechanism,
     exchange: SaslExchange,
-    /// After SaslHandshake 0 the client sends its messages without a request around them.
+    /// Whether the client sends raw SASL messages without Kafka's framing, as it does after SaslHandshake version 0.
     is_bare: bool,
     /// The user whose session is renewed.
     renews: Option<String>,
 }
 
-/// What follows from a request.
+/// The result of handling one request during a SASL login.
 pub(super) enum Reply {
     /// The client has to send another request. There is no login in progress before it has chosen a mechanism.
     Next(Response, Option<StartedLogin>),
-    /// The client is known.
+    /// The login has succeeded: the response to send, and the client's session.
     Done(Response, Session),
 }
 
 /// A login that failed.
 pub(super) struct FailedLogin {
-    /// The answer, before the connection is closed.
+    /// The response to send before the connection is closed.
     pub(super) response: Response,
     user: Option<String>,
     mechanism: Option<SaslMechanism>,
@@ -62,7 +62,7 @@ pub(super) struct FailedLogin {
 }
 
 impl FailedLogin {
-    /// Tells the operator what the client does not learn.
+    /// Reports the failed login with its reason, which the client does not learn.
     pub(super) fn report(&self, shell: &Shell, client: RemoteClient) {
         if let LoginError::RejectedBefore = self.reason {
             return;
@@ -120,7 +120,7 @@ impl From<DecodeError> for FailedLogin {
     }
 }
 
-/// Answers a client's requests until it is known.
+/// Answers a client's requests until it is authenticated.
 pub(super) async fn log_in(
     stream: &mut Transport,
     shell: &Arc<Shell>,
@@ -132,7 +132,7 @@ pub(super) async fn log_in(
     for _ in 0..LOGIN_REQUESTS {
         let has_token = started.as_ref().is_some_and(|started| started.mechanism == SaslMechanism::OauthBearer);
         let limit = if has_token { TOKEN_REQUEST_BYTES } else { LOGIN_REQUEST_BYTES };
-        let (frame, _place) = read_frame(stream, limit).await?;
+        let (frame, _permit) = read_frame(stream, limit).await?;
         let reply = match started {
             Some(started) => started.next(shell, client, settings, frame).await,
             None => first_request(shell, client, settings, frame, &mut knows_versions),
@@ -220,7 +220,7 @@ async fn write(stream: &mut Transport, response: Response) -> Result<(), Handsha
     Ok(())
 }
 
-/// Reads one request, and nothing beyond it. A large one comes with its place, which is held until it is answered.
+/// Reads one request, and nothing beyond it. A large one comes with its permit, which is held until it is answered.
 async fn read_frame(
     stream: &mut Transport,
     limit: usize,
@@ -228,7 +228,7 @@ async fn read_frame(
     let mut length = [0; LENGTH_BYTES];
     stream.read_exact(&mut length).await.map_err(handshake::failed)?;
     let length = checked_length(i32::from_be_bytes(length), limit).map_err(HandshakeError::Request)?;
-    let place = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PLACES.acquire().await.ok() } else { None };
+    let permit = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PERMITS.acquire().await.ok() } else { None };
 
     // The buffer grows with what arrives.
     let mut frame = Vec::new();
@@ -236,11 +236,11 @@ async fn read_frame(
     if frame.len() < length {
         return Err(HandshakeError::ByClient);
     }
-    Ok((BytesMut::from(&frame[..]), place))
+    Ok((BytesMut::from(&frame[..]), permit))
 }
 
 impl StartedLogin {
-    /// Handles SaslHandshake of a client that is known already (KIP-368).
+    /// Handles SaslHandshake of an authenticated client that re-authenticates (KIP-368).
     pub(super) fn again(
         settings: &LoginSettings,
         before: Option<&Login>,
@@ -337,7 +337,7 @@ fn authenticate_request(frame: BytesMut) -> Result<(Option<RequestHeader>, Bytes
     Ok((Some(header), request.auth_bytes))
 }
 
-/// `session_time` tells the client when to log in again.
+/// Encodes the broker's next SASL message. `session_time` tells the client when to authenticate again.
 fn reply(header: Option<&RequestHeader>, message: Vec<u8>, session_time: Option<Duration>) -> Response {
     if let Some(header) = header {
         let session_lifetime_ms =
@@ -352,7 +352,7 @@ fn reply(header: Option<&RequestHeader>, message: Vec<u8>, session_time: Option<
     Response { chunks: vec![Chunk::Bytes(frame.freeze())], ..Response::default() }
 }
 
-/// Says the same for every reason.
+/// Returns the response to a failed login. It is the same for every reason.
 fn rejection(header: &RequestHeader, mechanism: SaslMechanism) -> Response {
     let message = format!(
         "Authentication failed during authentication due to invalid credentials with SASL mechanism {}",

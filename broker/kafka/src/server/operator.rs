@@ -1,6 +1,7 @@
 //! Lets the command line in while a node rejects new connections, so that its operator can find and end the cause.
 //!
-//! Applications may run on the same hosts, and would take any reserved place. So only the first request decides, by its client id.
+//! Applications may run on the same hosts, and would take any reserved slot. So only the first request decides, by its
+//! client id.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -47,7 +48,7 @@ pub(super) async fn identify(stream: &mut Transport) -> Option<BytesMut> {
     is_command_line.then_some(start)
 }
 
-/// Returns a client id as the header of a request has it.
+/// Returns a client id encoded as in a request header.
 fn encoded(client_id: &str) -> Vec<u8> {
     let length = i16::try_from(client_id.len()).expect("the id is short");
     [&length.to_be_bytes(), client_id.as_bytes()].concat()

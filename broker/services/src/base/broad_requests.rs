@@ -15,7 +15,7 @@ use super::budget::Budget;
 use super::limits::BROAD_RESPONSE_BYTES;
 use super::sharing::{Hold, Party, Permit, Pool};
 
-/// A request for this many topics, groups or resources is broad.
+/// A request for about this many topics, groups or resources, or more, is queued and run outside the socket threads.
 pub const BROAD: usize = 200;
 
 /// What requests must have in common to share a response.
@@ -28,14 +28,15 @@ pub struct SharedRequest {
     pub creates_topics: bool,
     pub includes_topic_operations: bool,
     pub includes_cluster_operations: bool,
-    /// The client, if it may not see everything.
+    /// The client whose permissions filter the response. `None` if it may see everything.
     pub viewer: Option<Viewer>,
 }
 
-/// The queue of broad requests.
+/// The queue of requests for hundreds of topics, groups or resources, which run one at a time.
 pub struct BroadRequests {
     thread: Arc<Pool>,
-    /// Held while the groups or transactions of this node are collected. That waits for replicas, so it does not take the thread.
+    /// Lets one request at a time collect this node's groups or transactions. That waits for replicas, so it does not
+    /// hold the thread for broad requests.
     listing: Arc<Pool>,
     memory: Arc<Pool>,
     /// Responses whose computation has not started. Equal requests share them, so no response is older than its
@@ -50,15 +51,16 @@ impl BroadRequests {
         Self { thread, listing, memory: Arc::clone(&budget.responses), shared_responses: Mutex::default() }
     }
 
-    /// Runs the work once no other broad request is running. It gets the memory for its response, and has to correct the amount.
+    /// Runs the work once no other broad request is running. The work gets a memory permit for its response, and has to
+    /// resize it.
     pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
-        let (_thread, memory) = self.turn(&self.thread, party).await;
+        let (_thread, memory) = self.acquire(&self.thread, party).await;
         tokio::task::block_in_place(|| work(memory))
     }
 
-    /// Like [`Self::run`], for work that collects a list from all coordinators.
+    /// Runs work that collects a list from all coordinators, once no other such work is running.
     pub async fn run_listing<F: Future>(&self, party: Party, work: impl FnOnce(Permit) -> F) -> F::Output {
-        let (_listing, memory) = self.turn(&self.listing, party).await;
+        let (_listing, memory) = self.acquire(&self.listing, party).await;
         work(memory).await
     }
 
@@ -70,7 +72,7 @@ impl BroadRequests {
         answer: impl FnOnce() -> Bytes,
     ) -> (Bytes, Permit) {
         let awaited = self.awaited_response(&question);
-        let (_thread, mut memory) = self.turn(&self.thread, party).await;
+        let (_thread, mut memory) = self.acquire(&self.thread, party).await;
         let response = awaited.get_or_init(|| {
             // Later requests may follow a change that this response misses, so they get a new one.
             self.shared_responses.lock().remove(&question);
@@ -94,14 +96,14 @@ impl BroadRequests {
         awaited
     }
 
-    /// Waits for a place and for memory, and never holds the first while it waits for the second.
-    async fn turn(&self, places: &Arc<Pool>, party: Party) -> (Permit, Permit) {
+    /// Waits for a slot and for response memory, and never holds the slot while it waits for the memory.
+    async fn acquire(&self, slots: &Arc<Pool>, party: Party) -> (Permit, Permit) {
         loop {
-            let place = places.take(party, 1).await;
+            let slot = slots.take(party, 1).await;
             if let Some(memory) = self.memory.try_take(party, BROAD_RESPONSE_BYTES) {
-                return (place, memory);
+                return (slot, memory);
             }
-            drop(place);
+            drop(slot);
             drop(self.memory.take(party, BROAD_RESPONSE_BYTES).await);
         }
     }

@@ -20,7 +20,7 @@ thread_local! {
     static STOPWATCH: Cell<Option<(ProcessorStopwatch, Duration)>> = const { Cell::new(None) };
 }
 
-/// The async threads of a node, as its store sees them.
+/// The node's async worker threads, as the storage layer uses them for work that may block.
 #[derive(Debug)]
 pub struct Workers {
     pub runtime: Handle,
@@ -28,7 +28,8 @@ pub struct Workers {
     started: Instant,
     /// The tasks that use the page cache now, or wait for a replica's lock.
     writers: AtomicUsize,
-    /// No write is direct before this time, in milliseconds since `started`.
+    /// Until this time, in milliseconds since `started`, a worker moves its other tasks to another thread before each
+    /// write.
     slow_until_ms: AtomicU64,
 }
 
@@ -36,7 +37,7 @@ pub struct Workers {
 struct Writer<'a>(&'a AtomicUsize);
 
 impl Workers {
-    /// Returns those of the current runtime.
+    /// Returns the workers of the current Tokio runtime.
     pub fn current() -> Self {
         let runtime = Handle::current();
         let count = runtime.metrics().num_workers();
@@ -48,14 +49,14 @@ impl Workers {
         (self.count / 2).clamp(1, MAX_PARALLELISM)
     }
 
-    /// Wakes an idle worker if another one may be blocked. Otherwise none of them might look at the sockets.
+    /// Wakes an idle worker thread if another one may be blocked. Otherwise no thread might poll the sockets.
     pub fn wake_if_blocked(&self) {
         if self.writers.load(Ordering::Relaxed) > 0 {
             self.runtime.spawn(async {});
         }
     }
 
-    /// Whether so many threads are blocked that producers must not take more of them.
+    /// Whether the number of threads blocked in writes has reached its limit, so that producers must wait.
     pub(crate) fn are_exhausted(&self) -> bool {
         self.writers.load(Ordering::Relaxed) >= self.count + BLOCKED_WRITERS
     }
@@ -104,7 +105,8 @@ impl Drop for Writer<'_> {
     }
 }
 
-/// Starting a stopwatch costs more than a write, so writes share one.
+/// Returns this thread's CPU stopwatch, restarted if it is old. Starting one costs more than a write, so writes share
+/// it.
 fn recent_stopwatch(now: Duration) -> ProcessorStopwatch {
     if let Some((stopwatch, started)) = STOPWATCH.get()
         && now.abs_diff(started) < SLOW_WRITE

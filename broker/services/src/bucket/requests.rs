@@ -14,7 +14,8 @@ use super::pacer::Pacer;
 use super::store::{Parts, Result, Store};
 use crate::base::limits::MAX_PARALLELISM;
 
-/// What outlives a change of the bucket. Dropping it ends the requests that still run.
+/// The state that all buckets of a node share, and that outlives a change of the bucket. Dropping it ends running
+/// requests.
 pub(super) struct Shared {
     runtime: Option<Runtime>,
     counts: Arc<Counts>,
@@ -45,7 +46,7 @@ impl Drop for Shared {
     }
 }
 
-/// A store as a [`Bucket`].
+/// Adapts an async object store to the [`Bucket`] trait.
 #[derive(Clone)]
 pub(super) struct OpenBucket {
     url: Arc<str>,
@@ -59,12 +60,12 @@ impl OpenBucket {
         Self { url: url.into(), store, shared, is_paced: true }
     }
 
-    /// Returns the same bucket, whose requests do not wait behind others.
+    /// Returns a handle to the same bucket whose requests bypass the rate limits.
     pub(super) fn unpaced(&self) -> Self {
         Self { is_paced: false, ..self.clone() }
     }
 
-    /// Starts a request. `key` is for its error.
+    /// Starts a request to the bucket. `key` is only used in its error message.
     fn start<T: Send + 'static>(
         &self,
         operation: Operation,

@@ -7,7 +7,7 @@ use highwater_core::config::declared::broker::MAX_CONNECTIONS_PER_IP_OVERRIDES;
 use super::RawConfig;
 
 impl RawConfig {
-    /// Removes the hosts that have no address, and returns their names.
+    /// Removes the hosts that do not resolve from the per-host connection limits, and returns their names.
     pub(super) fn resolve_limited_hosts(&mut self) -> Vec<String> {
         let Some(list) = self.kafka.get_mut(MAX_CONNECTIONS_PER_IP_OVERRIDES.name()) else { return Vec::new() };
         let mut items: Vec<String> = Vec::new();
@@ -27,7 +27,7 @@ impl RawConfig {
     }
 }
 
-/// Returns `None` for an item with an IP address, and for one that the check of the setting rejects.
+/// Parses `HOSTNAME:LIMIT`. Returns `None` if the host is an IP address, or the item is invalid.
 fn host_and_limit(item: &str) -> Option<(&str, usize)> {
     let (host, limit) = item.split_once(':')?;
     let host = host.trim();

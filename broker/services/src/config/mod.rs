@@ -103,18 +103,18 @@ pub struct Config {
     pub unresolved_passwords: Vec<String>,
     /// Topics to create if they do not exist.
     pub first_topics: Vec<FirstTopic>,
-    /// Settings that only Apache Kafka knows.
+    /// Settings in the configuration that only Apache Kafka knows.
     pub foreign: KafkaOnlySettings,
     /// Listeners for clients. There is at least one.
     pub listeners: Vec<KafkaListener>,
-    /// The load balancers in front of them, and of the HTTP ports.
+    /// The load balancers in front of the Kafka listeners and the HTTP ports.
     pub proxy: ProxySettings,
-    /// The way to the identity provider and the bucket.
+    /// The proxy for requests to the identity provider and the bucket.
     pub https_proxy: highwater_http::Proxy,
     pub sso: Option<SsoSettings>,
-    /// Who may do what.
+    /// The authorization settings that all listeners share.
     pub security: SecuritySettings,
-    /// The audit log.
+    /// Settings of the audit log.
     pub audit: AuditSettings,
     /// HOST:PORT for HTTP. Port 0 picks a free port.
     pub http: String,
@@ -124,7 +124,7 @@ pub struct Config {
     pub http_access: HttpSettings,
     /// Where subscriptions may send records.
     pub push: PushSettings,
-    /// What mirrors may copy from.
+    /// The hosts that mirrors may copy from.
     pub mirror_sources: Vec<Destination>,
     /// The mirror sources that may receive IAM tokens.
     pub iam_hosts: Vec<Destination>,
@@ -136,31 +136,32 @@ pub struct Config {
     pub log_level: String,
     /// Kafka's settings, by name.
     pub kafka_settings: Settings,
-    /// `connections.max.idle.ms`
+    /// Time after which an idle connection is closed (`connections.max.idle.ms`).
     pub max_idle: Duration,
-    /// `socket.request.max.bytes`
+    /// Maximum size of a request (`socket.request.max.bytes`).
     pub max_request_bytes: usize,
-    /// `queued.max.request.bytes`; up to 256 MiB if that is -1.
+    /// Memory for requests in progress (`queued.max.request.bytes`); up to 256 MiB if that is -1.
     pub request_memory_bytes: Option<usize>,
-    /// `fetch.max.bytes`
+    /// Maximum size of a fetch response (`fetch.max.bytes`).
     pub fetch_max_bytes: usize,
-    /// `max.incremental.fetch.session.cache.slots`
+    /// Maximum number of fetch sessions (`max.incremental.fetch.session.cache.slots`).
     pub fetch_sessions: usize,
     /// Whether `replica.selector.class` lets consumers read from replicas in their own rack.
     pub selects_by_rack: bool,
-    /// `log.retention.check.interval.ms`
+    /// Interval between retention checks (`log.retention.check.interval.ms`).
     pub retention_check: Duration,
-    /// `group.coordinator.append.linger.ms`; `None` adapts to the load.
+    /// How long coordinator writes wait to be batched (`group.coordinator.append.linger.ms`); `None` adapts to the
+    /// load.
     pub linger: Option<Duration>,
-    /// `log.free.space.floor.bytes`
+    /// Disk space that is kept free (`log.free.space.floor.bytes`).
     pub free_space_floor_bytes: u64,
-    /// `log.unsynced.max.bytes`
+    /// Limit of the segment bytes that are written but not fsynced (`log.unsynced.max.bytes`).
     pub unsynced_max_bytes: u64,
-    /// `log.journal.dir`
+    /// A separate directory for the journal (`log.journal.dir`).
     pub journal_dir: Option<PathBuf>,
-    /// `log.journal.file.bytes`
+    /// Size of a journal file (`log.journal.file.bytes`).
     pub journal_file_bytes: u64,
-    /// `log.scrub.bytes.per.second`
+    /// Rate at which old segments are read to verify their checksums (`log.scrub.bytes.per.second`).
     pub scrub_bytes_per_second: u64,
 }
 
@@ -243,7 +244,7 @@ impl Config {
         })
     }
 
-    /// Logs settings that have no effect, or one that cannot be meant.
+    /// Logs settings that have no effect, or an effect that is probably unintended.
     pub fn log_warnings(&self) {
         self.foreign.log();
         self.log_settings_without_effect();
@@ -266,7 +267,8 @@ impl Config {
         }
     }
 
-    /// Logs foreign classes for the names of users. One that would decide anything has stopped the start.
+    /// Logs custom principal builder classes, which are ignored. One that would affect access has already failed the
+    /// start.
     fn log_unused_principal_builders(&self) {
         for (setting, class) in &self.kafka_settings {
             if setting.ends_with(PRINCIPAL_BUILDER_CLASS.name()) && !class.is_empty() && !security::is_kafkas(class) {
@@ -313,7 +315,7 @@ impl Config {
     }
 }
 
-/// Checks the values of our own keys, and gives them their canonical spelling.
+/// Validates the values of Highwater's own settings, and normalizes their spelling.
 fn check_own_keys(given: &mut RawConfig) -> Result<(), ConfigError> {
     for (key, value) in &mut given.own {
         let def = keys::find(key).expect("the names were checked");
@@ -356,7 +358,7 @@ fn configured_node_id(given: &RawConfig) -> Result<Option<i32>, ConfigError> {
     Ok(id.filter(|id| *id >= 0))
 }
 
-/// Passwords are read into the settings of their listener. These here are shown to clients.
+/// Hides the passwords in settings that are shown to clients. Listeners keep the real ones in their own settings.
 fn without_passwords(mut settings: Settings) -> Settings {
     for (key, value) in &mut settings {
         if find_setting(key).is_some_and(ConfigDef::is_sensitive) {
@@ -497,7 +499,7 @@ mod tests {
         assert!(Config::resolve(own).expect_err("unknown").to_string().contains("node.dir"));
     }
 
-    /// A host name stopped the start.
+    /// A host name in `max.connections.per.ip.overrides` stopped the start.
     #[test]
     fn hosts_with_a_limit_are_resolved() {
         const LIMITS: &str = "max.connections.per.ip.overrides";
@@ -508,7 +510,7 @@ mod tests {
         assert_eq!(config.unresolved_hosts, ["no\0host"]);
     }
 
-    /// Such a password stopped the start of a node without TLS.
+    /// A TLS password with a placeholder that cannot be replaced stopped the start of a node without TLS.
     #[test]
     fn a_placeholder_in_a_password_is_rejected_only_with_tls() {
         for key in ["ssl.keystore.password", "ssl.truststore.password", "listener.name.ssl.ssl.key.password"] {
@@ -522,7 +524,7 @@ mod tests {
         }
     }
 
-    /// The class stopped the start of a node that has no users.
+    /// A custom `principal.builder.class` stopped the start of a node that has no users.
     #[test]
     fn a_foreign_principal_builder_is_rejected_only_with_users() {
         let given = kafka("principal.builder.class", "a.B");
@@ -587,7 +589,7 @@ mod tests {
         assert!(error.contains("log.dirs /a,/b"), "{error}");
     }
 
-    /// As set for Apache Kafka's images.
+    /// The voters are given as for Apache Kafka's images.
     #[test]
     fn kafkas_voters_are_the_nodes() {
         let mut given = kafka("controller.quorum.voters", "1@a:9093,2@b:9093,3@c:9093");

@@ -14,7 +14,7 @@ use super::{ConfigError, Password, RawConfig, keys, listeners};
 
 /// Our own key for a directory with certificates.
 const DIRECTORY: &str = keys::TLS_DIR.name();
-/// Kafka's settings that count with it, for all its ports together.
+/// Kafka's TLS settings that also apply with `tls.dir`, to all its ports.
 pub(super) const OF_DIRECTORY: [&str; 3] =
     [SSL_CIPHER_SUITES.name(), SSL_ENABLED_PROTOCOLS.name(), SSL_PRINCIPAL_MAPPING_RULES.name()];
 
@@ -30,9 +30,9 @@ pub struct TlsSettings {
     pub(crate) client_auth: ClientAuth,
     /// How the name of a client's certificate becomes the name of a user.
     pub(crate) name_rules: NameRules,
-    /// `ssl.enabled.protocols`
+    /// The allowed TLS versions (`ssl.enabled.protocols`).
     pub(crate) protocols: Vec<String>,
-    /// `ssl.cipher.suites`; empty allows all.
+    /// The allowed TLS cipher suites (`ssl.cipher.suites`); empty allows all.
     pub(crate) cipher_suites: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ impl PemSource {
     }
 }
 
-/// An inline key is a secret.
+/// Omits an inline key, which is a secret.
 impl fmt::Debug for PemSource {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.path() {

@@ -26,9 +26,9 @@ pub struct EventSelection {
 /// The events of a data directory. The file is open only while it is used, so an operator may delete it.
 pub(super) struct EventFile {
     path: PathBuf,
-    /// `None` before the first event of this process.
+    /// The sequence number of the last event. `None` before the first event of this process.
     last_sequence: Option<i64>,
-    /// Events that the disk has not taken yet.
+    /// Events that have not been written to the file yet.
     unwritten: Vec<Event>,
 }
 
@@ -102,7 +102,7 @@ impl EventFile {
         file.write_all(lines.as_bytes()).inspect_err(|_| drop(file.set_len(length)))
     }
 
-    /// Replaces the file by one with the unwritten events and room for more.
+    /// Replaces the file by one that has the unwritten events, and drops enough old events to leave space for more.
     fn rewrite(&self) -> Result<()> {
         let all = self.stored(EVENT_FILE_BYTES)?.chain(self.unwritten.iter().cloned()).collect();
         let lines: String = thinned(all, EVENT_FILE_BYTES / 4 * 3).iter().map(Event::line).collect();
@@ -121,8 +121,8 @@ impl EventFile {
 /// most frequent hosts: a noisy client displaces only its own events.
 fn thinned(mut events: Vec<Event>, bytes: u64) -> Vec<Event> {
     events.reverse();
-    take_turns(&mut events, |event| (event.message.clone(), event.host().to_owned()));
-    take_turns(&mut events, |event| event.message.clone());
+    interleave(&mut events, |event| (event.message.clone(), event.host().to_owned()));
+    interleave(&mut events, |event| event.message.clone());
     let mut used = 0;
     events.retain(|event| {
         used += event.line().len() as u64;
@@ -133,14 +133,14 @@ fn thinned(mut events: Vec<Event>, bytes: u64) -> Vec<Event> {
 }
 
 /// Reorders events: the first of each key, then the second of each key, and so on.
-fn take_turns<K: Eq + Hash>(events: &mut Vec<Event>, key: impl Fn(&Event) -> K) {
+fn interleave<K: Eq + Hash>(events: &mut Vec<Event>, key: impl Fn(&Event) -> K) {
     let mut counts: HashMap<K, usize> = HashMap::new();
-    let mut turns: Vec<(usize, Event)> = Vec::with_capacity(events.len());
+    let mut ranked: Vec<(usize, Event)> = Vec::with_capacity(events.len());
     for event in events.drain(..) {
         let count = counts.entry(key(&event)).or_default();
-        turns.push((*count, event));
+        ranked.push((*count, event));
         *count += 1;
     }
-    turns.sort_by_key(|(turn, _)| *turn);
-    events.extend(turns.into_iter().map(|(_, event)| event));
+    ranked.sort_by_key(|(rank, _)| *rank);
+    events.extend(ranked.into_iter().map(|(_, event)| event));
 }

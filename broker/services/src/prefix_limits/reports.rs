@@ -1,15 +1,15 @@
-//! Logs when a prefix comes near one of its limits, reaches it, and has room again.
+//! Logs when a prefix comes near one of its limits, reaches it, and falls below it again.
 
 use std::collections::BTreeMap;
 
 use highwater_common::prefix_limits::warning;
 use highwater_protocol::limit::{Amount, Fullness};
 
-use super::limits::REPORTED_ROOM_PERCENT;
+use super::limits::RECOVERED_PERCENT;
 use super::used;
 use crate::shell::Shell;
 
-/// The worst that was logged of each prefix and amount, since it last had room.
+/// The highest fill level that was logged for each prefix and limit, since it last fell well below that limit.
 #[derive(Default)]
 pub(super) struct Reports(BTreeMap<(String, &'static str), Fullness>);
 
@@ -30,7 +30,7 @@ impl Reports {
                 {
                     tracing::warn!(prefix = limits.prefix, used, limit, "{warning}");
                 }
-                if used >= limit / 100 * REPORTED_ROOM_PERCENT {
+                if used >= limit / 100 * RECOVERED_PERCENT {
                     self.0.insert(key, fullness.max(logged));
                 } else if logged > Fullness::Low {
                     tracing::info!(

@@ -38,7 +38,7 @@ use crate::base::sharing::{Hold, Party, Pool, Pools};
 use crate::read::Reads;
 use crate::read::remote::DownloadSignal;
 
-/// Why a cluster has no queues, and what to do.
+/// The error message for a cluster without queues, with what to do.
 pub const QUEUES_OFF: &str =
     "queues need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
 
@@ -58,17 +58,17 @@ pub struct QueueServices {
 /// What all queues of a node share.
 pub struct Queues {
     services: QueueServices,
-    /// The last number of a holder or of a wait.
+    /// The last id that was given to a lock holder or a waiter.
     last_number: AtomicU64,
-    /// Counts the requests that take records, so that their partitions take turns.
-    turns: AtomicUsize,
-    /// The tasks that may go on looking at many queues.
+    /// Counts the requests that take records, so that each starts at another partition.
+    rotations: AtomicUsize,
+    /// Limits how many tasks scan many queues at the same time.
     looks: Arc<Pool>,
     pub sessions: ShareSessions,
     pub watches: Watches,
     /// The number of dead letters that were written, by group and topic id.
     pub written_dead_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
-    /// The queues whose letters cannot be written, with their number and the reason.
+    /// The queues whose dead letters cannot be written, each with their count and the reason.
     pub unwritten_dead_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
 }
 
@@ -77,7 +77,7 @@ impl Queues {
         Self {
             services,
             last_number: AtomicU64::default(),
-            turns: AtomicUsize::default(),
+            rotations: AtomicUsize::default(),
             looks: pools.add("queue_looks", QUEUE_LOOKERS, Hold::Brief),
             sessions: ShareSessions::default(),
             watches: Watches::default(),
@@ -86,10 +86,10 @@ impl Queues {
         }
     }
 
-    /// Lets other work run before a task looks at more queues. Yielding alone is not enough: a thousand such tasks would each
-    /// run between two steps of any other request.
+    /// Lets other work run before a task scans more queues. Yielding alone is not enough: a thousand such tasks would
+    /// each run between two steps of any other request.
     pub async fn wait_for_next_looks(&self, party: Party) {
-        let _turn = self.looks.take(party, 1).await;
+        let _permit = self.looks.take(party, 1).await;
         tokio::task::yield_now().await;
     }
 
@@ -97,9 +97,10 @@ impl Queues {
         Holder(self.new_number())
     }
 
-    /// Returns a number that spreads evenly over any number of partitions, however many clients take turns.
-    pub fn next_turn(&self) -> usize {
-        self.turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
+    /// Returns a pseudo-random number that chooses a request's first partition. It spreads evenly, however many clients
+    /// alternate.
+    pub fn next_rotation(&self) -> usize {
+        self.rotations.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
     }
 
     fn new_number(&self) -> u64 {
@@ -114,16 +115,16 @@ pub struct Queue {
     replica: Arc<Replica<DataMachine>>,
     pub id: Arc<QueueId>,
     origin: Origin,
-    /// As whom it takes turns for reads and threads.
+    /// The identity under which this queue gets its fair share of reads and threads.
     pub party: Party,
-    /// Set if the last take has found that its records are on their way from the bucket.
+    /// Set if the last attempt to take records found that they are still being downloaded from the bucket.
     download: Arc<Mutex<Option<DownloadSignal>>>,
 }
 
-/// Ends a wait in the machine when its future is dropped.
+/// Cancels a wait in the queue's state machine when the waiting future is dropped.
 struct WaitGuard<'a> {
     queue: &'a Queue,
-    /// `None` once the machine has answered.
+    /// The id of the wait. `None` once the machine has answered.
     waiter: Option<u64>,
 }
 
@@ -149,7 +150,7 @@ impl Queue {
         Ok(Self { queues: Arc::clone(queues), replica, id, origin, party, download: Arc::default() })
     }
 
-    /// Lets its work count against the share of a user.
+    /// Counts the work of this queue against a user's fair share.
     pub fn for_user(self, user: &str) -> Self {
         Self { party: self.party.with_user(user), ..self }
     }
@@ -168,12 +169,12 @@ impl Queue {
         self.replica.config()
     }
 
-    /// Returns the settings in force, for a group of this queue's origin.
+    /// Returns the queue's settings, whose defaults depend on which kind of client created the group.
     pub fn settings(&self) -> QueueSettings {
         QueueSettings::of(&self.queues.services.node.cluster(), &self.id, self.origin)
     }
 
-    /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
+    /// Completes when records may be available. Of the waiters at a queue, one is woken at a time.
     pub async fn wait(&self) -> Result<(), QueueError> {
         let download = self.download.lock().take();
         if let Some(change) = download {
@@ -214,7 +215,7 @@ impl Queue {
         }
     }
 
-    /// Settles records for callers without a session. Returns the result of each, once it is saved.
+    /// Acknowledges records for callers without a share session. Returns the result for each, once it is durable.
     pub async fn settle_each(&self, claims: Vec<(Offset, Claim)>) -> Result<Vec<Result<(), QueueError>>, QueueError> {
         let mut results = Vec::new();
         let mut checked = Vec::new();
@@ -242,7 +243,7 @@ impl Queue {
         }
     }
 
-    /// Checks that the log has the record that a claim is about.
+    /// Checks that the log has the record that an acknowledgement refers to.
     async fn check_claim(&self, offset: Offset, claim: &Claim) -> Result<(), QueueError> {
         let view = self.serving()?.view;
         // After a recovery or a loss of page caches, other records have the offsets beyond the end of a term.
@@ -271,12 +272,12 @@ impl Queue {
         Err(QueueError::new(code, message))
     }
 
-    /// Ends all locks of a holder.
+    /// Releases all record locks of one consumer.
     pub fn release(&self, holder: Holder) {
         drop(self.ask(Action::Release(holder)));
     }
 
-    /// Makes the records due that wait for a retry.
+    /// Makes the records available at once that wait in the backoff before a retry.
     pub async fn end_backoffs(&self) -> Result<(), QueueError> {
         self.loaded().await?;
         self.ask(Action::EndBackoffs).await.map(drop)
@@ -290,7 +291,7 @@ impl Queue {
         }
     }
 
-    /// Finishes records whose letters were written, or given up.
+    /// Marks records as finished after their dead letters were written or dropped.
     pub fn finish_dead_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
         drop(self.ask(Action::DeadLettersDone { generation, offsets, are_dropped }));
     }

@@ -18,23 +18,23 @@ use crate::base::traffic::{Direction, Volume};
 use crate::read::remote::{Unread, retry_until_read};
 use crate::read::{Reads, Records};
 
-/// Locked records.
+/// The records that a consumer has acquired from a queue.
 pub struct Taken {
-    /// Whole batches. They may have other records, too.
+    /// The whole batches that contain the acquired records. They may contain other records too.
     pub records: Bytes,
     /// The records that were locked, in ascending order.
     pub ranges: Vec<LockedRange>,
-    /// Names the locks, and has the queue's generation.
+    /// Identifies the locks on these records, and the queue's generation.
     pub lock: LockId,
-    /// Whether they have failed often, so that the answer must get no others.
+    /// Whether these records have failed so often that the response must contain no others.
     pub is_isolated: bool,
 }
 
-/// What a look at a queue has found.
+/// The result of checking a queue for available records.
 pub enum Found<T> {
     Records(T),
     Nothing,
-    /// The queue waits for its coordinator.
+    /// The queue's state is still being loaded from its coordinator.
     Loading,
 }
 
@@ -55,8 +55,8 @@ impl Taken {
 }
 
 impl Queue {
-    /// Locks available records, the lowest offsets first. Without `at_least_one`, a first batch that is larger than the limit
-    /// is left.
+    /// Locks available records, the lowest offsets first. Without `at_least_one`, it takes nothing if the first batch
+    /// is larger than the limit.
     pub async fn take(&self, holder: Holder, limits: Limits, at_least_one: bool) -> Result<Found<Taken>, QueueError> {
         // A read may find only markers, aborted or delayed records, or records that somebody else has taken meanwhile.
         let mut last_start = None;
@@ -118,7 +118,7 @@ impl Queue {
         services.metrics.traffic.count(&services.node, Direction::Out, volume);
     }
 
-    /// Returns what a take of `max_records` records would read. Locks nothing.
+    /// Returns the offsets that taking `max_records` records would read. Locks nothing.
     pub async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
         let view = self.serving()?.view;
         match self.ask(Action::Peek(view, max_records)).await? {
@@ -138,7 +138,7 @@ impl Queue {
         }
     }
 
-    /// Returns the size of the batches that a take would read, up to about `max_bytes`. Reads none of them.
+    /// Returns the size of the batches with available records, up to about `max_bytes`. Reads none of them.
     pub async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
@@ -183,7 +183,7 @@ impl Queue {
         &self.queues.services.reads
     }
 
-    /// Reads and verifies a slice. Without one, there is nothing below `end`.
+    /// Reads a slice of the log and verifies its checksums. Without a slice, there are no records below `end`.
     async fn batches(&self, slice: Option<Records>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
         let aborted =

@@ -19,15 +19,16 @@ use super::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use super::{Queue, Queues};
 use crate::base::sharing::Party;
 
-/// The watches of a node, by group.
+/// Tracks, for each share group, which queues on this node may have new records.
 #[derive(Default)]
 pub struct Watches(Mutex<BTreeMap<String, Weak<Watch>>>);
 
-/// The quiet queues of one group.
+/// Tracks which queues of one group are empty, so that requests can skip them.
 pub struct Watch {
-    /// Other settings may make records available without waking anybody, so a new image gets a new watch.
+    /// The metadata image that this watch is valid for. Changed settings may make records available without waking
+    /// anybody, so a new image gets a new watch.
     image: ImagePosition,
-    /// `None` once the watch has ended.
+    /// The queues that are known to be empty. `None` once the watch has ended.
     quiet: Mutex<Option<BTreeMap<PartitionId, QuietQueue>>>,
     news: broadcast::Sender<PartitionId>,
     is_outdated: Notify,
@@ -39,18 +40,19 @@ struct QuietQueue {
     _answer: BoxFuture<'static, ()>,
 }
 
-/// Rings on the thread that answers the waiting request. No task stands between, so a worker sees each acknowledged record.
+/// Signals that an empty queue may have records again. It fires on the thread that answers the waiting request, without
+/// a task in between, so a worker sees each acknowledged record.
 struct Alarm {
     partition: PartitionId,
     has_rung: AtomicBool,
     news: broadcast::Sender<PartitionId>,
 }
 
-/// The alarms that ring from now on.
+/// A subscription to the partitions whose queues get records from now on.
 pub struct News(broadcast::Receiver<PartitionId>);
 
 impl Watches {
-    /// Returns the current watch of a group.
+    /// Returns the tracker of which queues of a group may have new records.
     pub fn of(&self, queues: &Arc<Queues>, group: &str) -> Arc<Watch> {
         let mut watches = self.0.lock();
         let image = queues.services.node.image().position;
@@ -77,12 +79,12 @@ impl Watches {
 }
 
 impl Watch {
-    /// Call this before looking, so that no alarm is missed.
+    /// Subscribes to the queues that get records. Call this before checking the queues, so that no wakeup is missed.
     pub fn news(&self) -> News {
         News(self.news.subscribe())
     }
 
-    /// Returns those of some sorted partitions that may have records.
+    /// Filters a sorted list of partitions down to those that may have records.
     pub fn not_quiet(&self, partitions: &[PartitionId]) -> Vec<PartitionId> {
         let quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_ref() else { return partitions.to_vec() };
@@ -101,7 +103,7 @@ impl Watch {
         others
     }
 
-    /// Watches a queue in which a take has found nothing. Returns false if the caller has to wait at that queue itself.
+    /// Watches a queue that was found empty. Returns `false` if the caller has to wait at that queue itself.
     pub fn add(&self, queue: &Queue) -> bool {
         let mut quiet = self.quiet.lock();
         let Some(quiet) = quiet.as_mut() else { return false };
@@ -125,7 +127,8 @@ impl Watch {
         is_quiet
     }
 
-    /// Ends the watch after some time. Unused queues can then leave the memory, and the others notice a reset whose message was lost.
+    /// Stops tracking a group's queues after some time. Unused queues can then be unloaded, and the others notice a
+    /// reset whose message was lost.
     async fn end_later(self: Arc<Self>, queues: Arc<Queues>, group: String) {
         let _ = tokio::time::timeout(QUEUE_WATCH_TIME, self.is_outdated.notified()).await;
         queues.watches.remove(&group, &self);
@@ -158,7 +161,7 @@ impl Wake for Alarm {
 }
 
 impl News {
-    /// Completes when one of some sorted partitions may have records.
+    /// Completes when any partition in a sorted list may have records.
     pub async fn about(&mut self, partitions: &[PartitionId]) {
         // An error ends the wait, too: alarms may have been missed.
         while let Ok(partition) = self.0.recv().await {

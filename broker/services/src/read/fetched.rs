@@ -3,7 +3,7 @@
 //! A partition that was read to its end *rests*: it costs nothing until its replica reports a change, the consumer asks for
 //! something else, or the [`Basis`] is another. All others are *due*.
 //!
-//! Invariant: partitions are served in turn. Those that returned records move to the end of the order.
+//! Invariant: partitions are served round-robin. Those that returned records move to the end of the order.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -20,14 +20,15 @@ use uuid::Uuid;
 use crate::base::sharing::Permit;
 use crate::security::Session;
 
-/// The most memory that a partition takes here and at its replica, and a topic beside its name.
+/// Upper estimate of the memory for one fetched partition, including its state at the replica, or for one topic without
+/// its name.
 const PARTITION_BYTES: usize = 400;
 const TOPIC_BYTES: usize = 300;
 
 /// One partition of a fetch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionRequest {
-    /// Shared by all partitions of the topic in a request.
+    /// The topic's name, shared by all its partitions in a request.
     pub topic: Arc<str>,
     pub topic_id: Uuid,
     pub partition: i32,
@@ -37,13 +38,14 @@ pub struct PartitionRequest {
     pub max_bytes: usize,
 }
 
-/// All that decides the result of a read beside the partition and the request for it.
+/// The inputs that decide the result of a fetch for all its partitions. If they change, every partition is read again.
 pub struct Basis {
     pub image: Weak<Image>,
     pub login: Weak<Session>,
     pub version: i16,
     pub isolation: Isolation,
-    /// Whether the leader answers for itself: the request names no rack, and does not claim to be from a follower.
+    /// Whether the fetch is served by the leader without replica selection: it names no rack, and does not claim to be
+    /// from a follower.
     pub is_plain: bool,
 }
 
@@ -57,30 +59,31 @@ struct Offsets {
 
 struct FetchedPartition {
     request: PartitionRequest,
-    /// Its place in the order.
-    turn: u64,
+    /// The partition's position in the round-robin order.
+    rank: u64,
     replica: Option<Weak<dyn Partition>>,
     watch: Option<Arc<Watch>>,
-    /// What the last read has found, while it rests.
+    /// The offsets of the last read, while the partition is read to its end and need not be read again.
     resting: Option<Offsets>,
-    /// `None` before the first response, and after an error.
+    /// The offsets last sent to the consumer. `None` before the first response, and after an error.
     sent: Option<Offsets>,
 }
 
-/// A partition is known by its slot, which stays the same until the consumer forgets it.
+/// The partitions of a fetch or of a fetch session. Each has a slot, which stays the same until the consumer forgets
+/// it.
 pub struct FetchedPartitions {
     slots: Vec<Option<FetchedPartition>>,
     free_slots: Vec<usize>,
     by_topic: BTreeMap<(Arc<str>, Uuid), BTreeMap<i32, usize>>,
     topic_bytes: usize,
-    next_turn: u64,
-    /// Each slot that is due, and perhaps free ones.
+    next_rank: u64,
+    /// The slots of the partitions that have to be read. May include free slots.
     due: Vec<usize>,
-    /// Each resting slot whose offsets the consumer does not know, and perhaps others.
+    /// The slots of idle partitions whose current offsets the consumer does not know. May include others.
     unsent: Vec<usize>,
     basis: Option<Basis>,
     pub waiter: Arc<FetchWaiter>,
-    /// What it has of the memory for fetches that wait.
+    /// This fetch's part of the memory for waiting fetches.
     pub(super) memory: Option<Permit>,
 }
 
@@ -91,7 +94,7 @@ impl FetchedPartitions {
             free_slots: Vec::new(),
             by_topic: BTreeMap::new(),
             topic_bytes: 0,
-            next_turn: 0,
+            next_rank: 0,
             due: Vec::new(),
             unsent: Vec::new(),
             basis: None,
@@ -116,12 +119,12 @@ impl FetchedPartitions {
         self.by_topic.is_empty()
     }
 
-    /// The number of partitions.
+    /// Returns the number of partitions in the fetch.
     pub fn count(&self) -> usize {
         self.slots.len() - self.free_slots.len()
     }
 
-    /// The memory that this takes.
+    /// Returns the memory that the fetched partitions' state takes.
     pub(super) fn bytes(&self) -> usize {
         self.slots.capacity() * PARTITION_BYTES + self.topic_bytes
     }
@@ -145,12 +148,13 @@ impl FetchedPartitions {
         &self.get(slot).request
     }
 
-    /// The replica that was last watched, unless it has gone offline since. Another one may then have its place.
+    /// Returns the replica that was last watched for a slot, unless it has gone offline since and may have been
+    /// replaced.
     pub fn replica(&self, slot: usize) -> Option<Arc<dyn Partition>> {
         self.get(slot).replica.as_ref()?.upgrade().filter(|replica| !replica.is_offline())
     }
 
-    /// Call this before the read, so that no change between the two is missed.
+    /// Subscribes a slot to the changes of its replica. Call this before the read, so that no change is missed.
     pub fn watch(&mut self, slot: usize, replica: &Arc<dyn Partition>) {
         let watch = replica.waiters().watch(&self.waiter, slot);
         let partition = self.get_mut(slot);
@@ -158,7 +162,7 @@ impl FetchedPartitions {
         partition.replica = Some(Arc::downgrade(replica));
     }
 
-    /// Lets a watched partition rest that has nothing to send but these offsets.
+    /// Marks a partition as read to its end, so that it is skipped until its replica reports a change.
     pub fn rest(&mut self, slot: usize, data: &PartitionData) {
         let partition = self.get_mut(slot);
         let was_unsent = partition.unsent_offsets().is_some();
@@ -173,7 +177,8 @@ impl FetchedPartitions {
         self.due.push(slot);
     }
 
-    /// Returns all that the consumer does not know yet, given the results of the due slots.
+    /// Builds the incremental fetch response: what changed for the consumer, given the results of the partitions that
+    /// were read.
     pub fn respond(
         &mut self,
         mut results: Vec<(usize, PartitionData)>,
@@ -186,7 +191,7 @@ impl FetchedPartitions {
                 results.push((slot, offsets.without_records(partition.request.partition, isolation)));
             }
         }
-        results.sort_by_key(|(slot, _)| self.get(*slot).turn);
+        results.sort_by_key(|(slot, _)| self.get(*slot).rank);
 
         let mut topics: Vec<FetchableTopicResponse> = Vec::new();
         for (slot, data) in results {
@@ -208,27 +213,27 @@ impl FetchedPartitions {
         topics
     }
 
-    /// Returns whether this is news to the consumer.
+    /// Records the offsets that a response sends for a partition. Returns whether they are new to the consumer.
     fn note_sent(&mut self, slot: usize, data: &PartitionData) -> bool {
         let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
         if has_records {
-            self.get_mut(slot).turn = self.next_turn;
-            self.next_turn += 1;
+            self.get_mut(slot).rank = self.next_rank;
+            self.next_rank += 1;
         }
         let offsets = Offsets::of(data);
         let known = std::mem::replace(&mut self.get_mut(slot).sent, (data.error_code == 0).then_some(offsets));
         has_records || is_urgent(data) || known != Some(offsets)
     }
 
-    /// The partitions of a topic that is named twice stay together.
+    /// Adds the partitions of a request's topics. Those of a topic that is named twice stay together.
     fn add_topics(&mut self, topics: &[FetchTopic]) {
-        let mut first_places = BTreeMap::new();
+        let mut first_positions = BTreeMap::new();
         let mut ordered = Vec::with_capacity(topics.len());
         for topic in topics.iter().filter(|topic| !topic.partitions.is_empty()) {
-            let place = *first_places.entry((&topic.topic, topic.topic_id)).or_insert(ordered.len());
-            ordered.push((place, topic));
+            let position = *first_positions.entry((&topic.topic, topic.topic_id)).or_insert(ordered.len());
+            ordered.push((position, topic));
         }
-        ordered.sort_by_key(|(place, _)| *place);
+        ordered.sort_by_key(|(position, _)| *position);
         for (_, topic) in ordered {
             self.add_topic(topic);
         }
@@ -254,9 +259,9 @@ impl FetchedPartitions {
             }
             match &mut self.slots[slot] {
                 Some(known) => known.request = request,
-                free => *free = Some(FetchedPartition::new(request, self.next_turn)),
+                free => *free = Some(FetchedPartition::new(request, self.next_rank)),
             }
-            self.next_turn += 1;
+            self.next_rank += 1;
             self.due.push(slot);
         }
     }
@@ -275,9 +280,9 @@ impl FetchedPartitions {
     }
 
     fn order_due(&mut self) {
-        let turn = |slot: &usize| self.slots[*slot].as_ref().map(|partition| partition.turn);
-        self.due.retain(|slot| turn(slot).is_some());
-        self.due.sort_unstable_by_key(turn);
+        let rank = |slot: &usize| self.slots[*slot].as_ref().map(|partition| partition.rank);
+        self.due.retain(|slot| rank(slot).is_some());
+        self.due.sort_unstable_by_key(rank);
         self.due.dedup();
     }
 
@@ -291,7 +296,7 @@ impl FetchedPartitions {
 }
 
 impl PartitionRequest {
-    /// Both must be of one fetch or session.
+    /// Whether two partitions have the same topic. Both must belong to the same fetch or session.
     pub fn has_topic_of(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.topic, &other.topic) && self.topic_id == other.topic_id
     }
@@ -320,8 +325,8 @@ impl Basis {
 }
 
 impl FetchedPartition {
-    fn new(request: PartitionRequest, turn: u64) -> Self {
-        Self { request, turn, replica: None, watch: None, resting: None, sent: None }
+    fn new(request: PartitionRequest, rank: u64) -> Self {
+        Self { request, rank, replica: None, watch: None, resting: None, sent: None }
     }
 
     fn unsent_offsets(&self) -> Option<Offsets> {

@@ -33,12 +33,13 @@ pub(crate) type Owner = Option<Arc<Session>>;
 
 struct FetchSession {
     epoch: i32,
-    /// Whether its partitions are known by topic id. Neither side can match them with those of a request by name.
+    /// Whether the session names its partitions by topic id. Neither side can match these with those of a request by
+    /// name.
     by_id: bool,
-    /// `None` during a fetch, and after one that was given up.
+    /// The session's partitions. `None` during a fetch, and after a cancelled one.
     partitions: Option<FetchedPartitions>,
     used: Instant,
-    /// Memory that its partitions use.
+    /// The memory that the session's partitions use.
     bytes: usize,
     /// The client, if ACLs limit what it may do.
     owner: Owner,
@@ -54,7 +55,7 @@ pub struct SessionRequest {
 /// All sessions, limited in number and memory.
 pub struct Sessions(RwLock<SessionTable>);
 
-/// Its lock is taken before that of a session.
+/// The fetch sessions by id. Its lock is taken before that of a session.
 struct SessionTable {
     sessions: BTreeMap<i32, Arc<Mutex<FetchSession>>>,
     max_sessions: usize,
@@ -66,7 +67,7 @@ impl SessionRequest {
         Self { session_id: 0, partitions: FetchedPartitions::new(&request.topics), session: None }
     }
 
-    /// Leaves the partitions to the next request of the session. Call it before the response leaves.
+    /// Stores the partitions in the fetch session for its next request. Call it before the response is sent.
     pub fn finish(self) {
         if let Some(session) = self.session {
             session.lock().partitions = Some(self.partitions);
@@ -96,10 +97,11 @@ impl Sessions {
 
     /// Ends the sessions for which there is no memory any more.
     pub fn fit_to_memory(&self) {
-        self.0.write().make_room(0, 0);
+        self.0.write().evict_for(0, 0);
     }
 
-    /// `by_id` says whether the version of the request has topic ids instead of names.
+    /// Starts, continues or ends the session that a fetch request names. `by_id` says whether the request's version has
+    /// topic ids instead of names.
     pub fn begin(
         &self,
         request: &FetchRequest,
@@ -139,14 +141,14 @@ impl Sessions {
 
         let bytes_before = std::mem::replace(&mut session.lock().bytes, partitions.bytes());
         if partitions.bytes() > bytes_before {
-            self.0.write().make_room(0, 0);
+            self.0.write().evict_for(0, 0);
         }
         Ok(SessionRequest { session_id: request.session_id, partitions, session: Some(session) })
     }
 }
 
 impl FetchSession {
-    /// After the error, a consumer starts a new session.
+    /// Takes the partitions out of the session for one fetch. After an error, the consumer starts a new session.
     fn take_partitions(&mut self, epoch: i32, by_id: bool, now: Instant) -> Result<FetchedPartitions, ErrorCode> {
         if self.epoch == epoch && self.by_id != by_id {
             return Err(ErrorCode::FetchSessionTopicIdError);
@@ -159,7 +161,7 @@ impl FetchSession {
 }
 
 impl SessionTable {
-    /// Gives a request a session, if there is room.
+    /// Gives a request a session, if the limits on sessions allow another.
     fn create(&mut self, request: &mut SessionRequest, by_id: bool, owner: Owner, now: Instant) {
         let bytes = request.partitions.bytes();
         let is_full = self.sessions.len() >= self.max_sessions
@@ -169,7 +171,7 @@ impl SessionTable {
             return;
         }
 
-        self.make_room(1, bytes);
+        self.evict_for(1, bytes);
         let session = Arc::new(Mutex::new(FetchSession { epoch: 1, by_id, partitions: None, used: now, bytes, owner }));
         request.session_id = self.draw_id();
         request.session = Some(Arc::clone(&session));
@@ -177,7 +179,7 @@ impl SessionTable {
     }
 
     /// Ends the least recently used sessions, until `more` sessions of this cost fit.
-    fn make_room(&mut self, more: usize, cost: usize) {
+    fn evict_for(&mut self, more: usize, cost: usize) {
         let mut held = self.held_bytes();
         let max_bytes = max_cache_bytes(held, SESSION_BYTES);
         while self.sessions.len() + more > self.max_sessions || held + cost > max_bytes {
@@ -205,7 +207,7 @@ impl SessionTable {
     }
 }
 
-/// Returns what stays the same when a client connects again.
+/// Returns the identity of a session's owner, which stays the same when the client reconnects.
 fn identity(owner: &Owner) -> Option<(&str, &str)> {
     owner.as_ref().map(|client| (client.principal.as_str(), client.host.as_str()))
 }

@@ -16,7 +16,7 @@ pub struct Authorizer {
     would_deny: AtomicU64,
 }
 
-/// A decision.
+/// The result of an authorization check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Access {
     Allowed,
@@ -67,7 +67,7 @@ impl Authorizer {
         access
     }
 
-    /// Returns a client whose view of the topics its rights limit.
+    /// Returns the identity by which a response is filtered for a client that may not see all topics.
     pub fn viewer(&self, session: &Session) -> Viewer {
         let Session { principal, host, token_groups, .. } = session;
         let allows_without_rules = self.settings.allows_without_rules;
@@ -79,7 +79,7 @@ impl Authorizer {
         }
     }
 
-    /// Decides about one resource.
+    /// Decides whether a client may perform an operation on one resource.
     pub fn decide(
         &self,
         image: &Image,

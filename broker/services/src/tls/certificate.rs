@@ -24,7 +24,7 @@ use crate::base::clocks::Clocks;
 use crate::base::page::Page;
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, TlsSettings};
 
-/// What the settings point to, as it was read last.
+/// The certificate, key and CAs that the TLS settings name, as they were last read.
 #[derive(Clone, PartialEq, Eq)]
 struct CertificateFiles {
     certificate: KeyStore,
@@ -33,11 +33,11 @@ struct CertificateFiles {
     revoked: Option<KeyStore>,
 }
 
-/// What new connections use.
+/// The TLS configurations that new connections use.
 struct TlsCredentials {
     chain: Vec<CertificateDer<'static>>,
     server: Arc<ServerConfig>,
-    /// For connections to other nodes.
+    /// The TLS client configuration for connections to other nodes.
     client: Option<Arc<ClientConfig>>,
     authorities: Vec<CertificateDer<'static>>,
 }
@@ -46,16 +46,16 @@ struct TlsCredentials {
 struct LastReading {
     files: Result<CertificateFiles, String>,
     is_settled: bool,
-    /// Why they are not used, once that has been logged.
+    /// Why the files are not used, once that has been logged.
     problem: Option<String>,
 }
 
 /// A certificate with its key, from the settings of a listener or of the port for other nodes.
 pub struct Certificate {
     settings: TlsSettings,
-    /// The listeners that present it, with the hosts that they advertise.
+    /// The listeners that present this certificate, with the hosts that they advertise.
     listeners: Vec<(String, String)>,
-    /// The nodes of the cluster, if they know each other by certificates like this one.
+    /// The nodes of the cluster, if this certificate is used to authenticate nodes to each other.
     nodes: Option<NodeList>,
     current: Mutex<Arc<TlsCredentials>>,
     last: Mutex<LastReading>,
@@ -92,7 +92,7 @@ impl Certificates {
         self.0.iter().find(|certificate| certificate.settings == *settings).cloned()
     }
 
-    /// Returns why new files are not used, for each certificate that has such files.
+    /// Returns, for each certificate whose files have changed but cannot be used, the reason.
     pub fn unusable(&self) -> impl Iterator<Item = String> {
         self.0.iter().filter_map(|certificate| certificate.last.lock().problem.clone())
     }
@@ -181,7 +181,7 @@ impl Certificate {
         self.current.lock().client.clone()
     }
 
-    /// Changes with each new certificate.
+    /// Returns a receiver that is notified of each new certificate.
     pub fn renewals(&self) -> watch::Receiver<()> {
         self.renewals.subscribe()
     }
@@ -213,7 +213,7 @@ impl Certificate {
         self.nodes.is_some() && self.current.lock().chain.first() == Some(presented)
     }
 
-    /// Takes new files if they are usable. Others are reported once.
+    /// Loads changed certificate files if they are usable. Unusable ones are reported once.
     fn reload(&self) {
         let files = CertificateFiles::read(&self.settings);
         let mut last = self.last.lock();
@@ -252,7 +252,8 @@ impl Certificate {
         expiries
     }
 
-    /// Connections that are open outlast their certificate, which hides the problem until the next restart.
+    /// Logs a warning if a certificate expires soon. Open connections outlast their certificate, which would hide the
+    /// problem until the next restart.
     fn warn_of_expiry(&self) {
         let mut warned = self.warned_of_expiry.lock();
         if warned.is_some_and(|at| at.elapsed() < EXPIRY_WARNING) {
@@ -364,7 +365,8 @@ impl TlsCredentials {
     }
 }
 
-/// Checks what the other nodes will check. Without this, a wrong certificate would be noticed at the next restart only.
+/// Checks this node's certificate as the other nodes will. Otherwise a wrong certificate would be noticed only at the
+/// next restart.
 fn check_for_nodes(
     chain: &[CertificateDer<'static>],
     verifier: &CertificateVerifier,

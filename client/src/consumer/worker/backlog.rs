@@ -12,19 +12,19 @@ use tokio::time::Instant;
 
 use crate::record::ConsumerRecord;
 
-/// Beyond this many records that have not started, or this many bytes of them, a partition gets more only while it has
-/// less than an equal part of that.
+/// Limit for the records that wait for a worker. Beyond it, only a partition with less than an equal share gets more.
 const MAX_WAITING_RECORDS: usize = 10_000;
+/// Limit for the bytes of the records that wait for a worker; see [`MAX_WAITING_RECORDS`].
 const MAX_WAITING_BYTES: usize = 64 << 20;
-/// The end of a partition that is not stopping.
+/// The stop threshold of a partition that is not stopping: higher than any job's number.
 const NO_END: u64 = u64::MAX;
 
 pub(super) struct Job {
     pub(super) record: ConsumerRecord,
     pub(super) slot: usize,
-    /// The order of arrival. Offsets may go back, after a truncation.
+    /// The job's number in the order of arrival. Offsets would not do, because they may go back after a truncation.
     number: u64,
-    /// The end of its partition.
+    /// The job number from which the partition starts no more jobs.
     end: watch::Receiver<u64>,
 }
 
@@ -42,17 +42,18 @@ impl Job {
 #[derive(Default)]
 pub(super) struct Backlog {
     partitions: BTreeMap<usize, PartitionJobs>,
-    /// The partitions with ready jobs, each once. They take turns.
-    turns: VecDeque<usize>,
+    /// The partitions with ready jobs, each once, in round-robin order.
+    ready_slots: VecDeque<usize>,
     next_number: u64,
     waiting: Amount,
 }
 
 #[derive(Default)]
 struct PartitionJobs {
-    /// Offsets by number.
+    /// The offsets of unfinished jobs, by job number.
     unfinished: BTreeMap<u64, i64>,
-    /// By number. The oldest go first, so that commits advance. In boxes, because the map moves its entries often.
+    /// The jobs that may start, by number. The oldest go first, so that commits advance. In boxes, because the map
+    /// moves its entries often.
     ready: BTreeMap<u64, Box<Job>>,
     /// The keys with a job that is ready or running, and the jobs behind that one.
     busy_keys: HashMap<Bytes, VecDeque<Job>>,
@@ -61,7 +62,7 @@ struct PartitionJobs {
     /// The highest number of a job that has started.
     last_started: u64,
     waiting: Amount,
-    /// No job from this number on starts.
+    /// The job number from which no more jobs start.
     end: watch::Sender<u64>,
 }
 
@@ -82,7 +83,7 @@ impl Amount {
         self.bytes -= bytes;
     }
 
-    /// Returns whether this many times the amount is below the limits.
+    /// Whether `times` this number of records and bytes is below the limits for waiting records.
     fn fits(&self, times: usize) -> bool {
         self.records.saturating_mul(times) < MAX_WAITING_RECORDS && self.bytes.saturating_mul(times) < MAX_WAITING_BYTES
     }
@@ -94,7 +95,7 @@ impl Backlog {
         self.partitions.insert(slot, PartitionJobs { end: watch::Sender::new(NO_END), ..PartitionJobs::default() });
     }
 
-    pub(super) fn has_room(&self, slot: usize) -> bool {
+    pub(super) fn accepts_more(&self, slot: usize) -> bool {
         let Some(jobs) = self.partitions.get(&slot) else { return false };
         (self.waiting.fits(1) || jobs.waiting.fits(self.partitions.len())) && *jobs.end.borrow() == NO_END
     }
@@ -119,7 +120,7 @@ impl Backlog {
     }
 
     pub(super) fn start_next(&mut self, now: Instant) -> Option<Job> {
-        let slot = self.turns.pop_front()?;
+        let slot = self.ready_slots.pop_front()?;
         let jobs = self.jobs_of(slot);
         let (_, job) = jobs.ready.pop_first().expect("only a partition with ready jobs has a turn");
         let bytes = size(&job.record);
@@ -127,7 +128,7 @@ impl Backlog {
         jobs.running.insert(job.number, now);
         jobs.last_started = jobs.last_started.max(job.number);
         if !jobs.ready.is_empty() {
-            self.turns.push_back(slot);
+            self.ready_slots.push_back(slot);
         }
         self.waiting.remove(bytes);
         Some(*job)
@@ -147,7 +148,8 @@ impl Backlog {
         }
     }
 
-    /// Ends a job that stays unfinished. Nothing behind it is committed, so nothing behind it starts.
+    /// Ends a job without finishing its record. Later offsets cannot be committed, so no later job of the partition
+    /// starts.
     pub(super) fn abandon(&mut self, job: &Job) {
         self.jobs_of(job.slot).running.remove(&job.number);
         self.stop_at(job.slot, job.number);
@@ -158,7 +160,7 @@ impl Backlog {
         self.stop_at(slot, 0);
     }
 
-    /// Starts only the jobs that come before one that has started. Without them, that one could not be committed.
+    /// Starts only the jobs that precede one that has started, because that one cannot be committed without them.
     pub(super) fn drain(&mut self, slot: usize) {
         let end = self.jobs_of(slot).last_started;
         self.stop_at(slot, end);
@@ -209,7 +211,7 @@ impl Backlog {
             self.waiting.remove(bytes);
         }
         if jobs.ready.is_empty() {
-            self.turns.retain(|turn| *turn != slot);
+            self.ready_slots.retain(|ready_slot| *ready_slot != slot);
         }
     }
 
@@ -218,7 +220,7 @@ impl Backlog {
         let ready = &mut self.jobs_of(slot).ready;
         ready.insert(job.number, Box::new(job));
         if ready.len() == 1 {
-            self.turns.push_back(slot);
+            self.ready_slots.push_back(slot);
         }
     }
 

@@ -1,4 +1,4 @@
-//! The records that were fetched for a worker, until its backlog has room for them.
+//! The records that were fetched for a worker, until its backlog has space for them.
 //!
 //! They wait by partition, so that a slow one is not in the way of the others. They count against the consumer's
 //! buffer, and a partition is not fetched while it has more than its part of that.
@@ -13,15 +13,15 @@ use tokio::time::Instant;
 use crate::fetched::partitions::{FetchedRecords, Shared};
 use crate::record::ConsumerRecord;
 
-/// The shortest time between two evictions, whose records have to be fetched again.
+/// Minimum interval between evictions of buffered records, which then have to be fetched again.
 const EVICTION_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct Intake {
     shared: Arc<Shared>,
     buffer_bytes: usize,
-    /// By slot. None of them is empty.
+    /// The fetched records of each partition, by slot. No entry is empty.
     partitions: BTreeMap<usize, Unread>,
-    /// The slots that are paused because they had to make room.
+    /// The slots of the partitions that are paused because their records were evicted from the buffer.
     paused: BTreeSet<usize>,
     evicted_at: Instant,
 }
@@ -78,7 +78,7 @@ impl Intake {
     }
 
     /// Frees half of a full buffer if some partition has nothing in it. A single fetch can fill it when decompressed.
-    pub(super) fn make_room(&mut self) {
+    pub(super) fn evict_if_full(&mut self) {
         let is_full = self.shared.buffered.load(Ordering::Acquire) >= self.buffer_bytes;
         if !is_full || self.evicted_at.elapsed() < EVICTION_INTERVAL || !self.has_starved_partition() {
             return;

@@ -28,7 +28,7 @@ use crate::handler::{Attempt, Handler, WorkError, ends_worker, lost_task, pause_
 use crate::record::ConsumerRecord;
 use crate::supervision::Supervisor;
 
-/// With their pauses, these take about eight seconds.
+/// How often a record is attempted. With their backoffs, the attempts take about eight seconds.
 const ATTEMPTS: u32 = 6;
 /// How often the worker tells the group that it is alive, and looks whether a commit is due.
 const TICK: Duration = Duration::from_millis(100);
@@ -106,7 +106,7 @@ impl ConsumerBuilder {
 
 enum JobOutcome {
     Finished,
-    /// Its partition was given up between two attempts.
+    /// The record's partition was revoked or stopped between two attempts.
     Interrupted,
     Failed(WorkError),
 }
@@ -119,22 +119,24 @@ struct Worker {
     intake: Intake,
     backlog: Backlog,
     tasks: JoinSet<(Job, JobOutcome)>,
-    /// It waits for the running calls of these slots.
+    /// A pending revocation, with the slots whose running calls it waits for.
     revocation: Option<(Handover, Vec<usize>)>,
     drain_requests: mpsc::Receiver<DrainRequest>,
-    /// Since when the group has waited for the calls of each slot.
+    /// Since when a revocation has waited for the running handler calls of each partition, by slot number.
     draining: BTreeMap<usize, Instant>,
     /// The slots of the partitions that the worker may commit. Other members may have continued the others.
     owned: BTreeMap<TopicPartition, usize>,
-    /// Slots that are assigned again while a call of an earlier assignment runs. They wait for it, to keep the order of keys.
+    /// The slot numbers of partitions that were reassigned while a handler call of their earlier assignment runs. They
+    /// wait for it, to keep the order of keys.
     blocked: BTreeSet<usize>,
-    /// Slots that have had no record since they were assigned.
+    /// The slot numbers of the partitions that have had no record since they were assigned.
     without_records: BTreeSet<usize>,
     commit_interval: Duration,
     committed_at: Instant,
-    /// Its start is committed at once. After a crash, a new group would otherwise begin at the end again.
+    /// Whether a new partition's start offset has to be committed at once. After a crash, a new group would otherwise
+    /// begin at the end again.
     has_new_partition: bool,
-    /// Has at most one task.
+    /// The commit in progress. The set has at most one task.
     commit: JoinSet<Result<()>>,
     is_stopping: bool,
     failure: Option<Error>,
@@ -196,7 +198,7 @@ impl Worker {
         // A worker that reads nothing because its calls are slow stays in the group.
         self.consumer.shared.note_poll(Instant::now(), false);
         if self.tasks.len() < self.handler.concurrency {
-            self.intake.make_room();
+            self.intake.evict_if_full();
         }
     }
 
@@ -216,7 +218,7 @@ impl Worker {
 
     fn fill_backlog(&mut self, slot: usize) {
         while !self.is_stopping
-            && self.backlog.has_room(slot)
+            && self.backlog.accepts_more(slot)
             && let Some(record) = self.intake.next_record(slot)
         {
             self.has_new_partition |= self.without_records.remove(&slot);
@@ -311,7 +313,7 @@ impl Worker {
         self.backlog.is_busy(slot) && self.draining.get(&slot).is_some_and(|since| since.elapsed() < time_limit)
     }
 
-    /// Starts to work on an assigned partition, unless it has to wait for a call.
+    /// Starts to work on an assigned partition, unless it has to wait for a running handler call.
     fn open(&mut self, slot: usize) {
         let partition = self.consumer.shared.partitions.lock()[slot].name();
         if self.backlog.is_busy(slot) {

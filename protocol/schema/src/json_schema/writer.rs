@@ -1,4 +1,4 @@
-//! What a comparison knows about the values that a writer may write in one place.
+//! What a comparison knows about the values that a writer may write at one path.
 
 use std::collections::HashSet;
 
@@ -10,16 +10,17 @@ use super::validate::{Stop, Validator};
 use super::values::{Types, order};
 use crate::{SchemaError, Steps, limits};
 
-/// The values of these types that all these schemas accept. Knowing less is safe: it only adds values.
+/// The values that a writer may write at one path: those of these types that all these schemas accept. Knowing less is
+/// safe, because it only adds values.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Writer<'a> {
     pub types: Types,
-    /// With all that they include by `allOf` and `$ref`.
+    /// The schemas that the values satisfy, with all that those include by `allOf` and `$ref`.
     pub schemas: Vec<Subschema<'a>>,
     pub choices: Vec<Choice<'a>>,
 }
 
-/// The branch of an `anyOf` or `oneOf` that the values take.
+/// The branch of an `anyOf` or `oneOf` in the writer's schema that is assumed during a compatibility check.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Choice<'a> {
     pub schema: Subschema<'a>,
@@ -27,7 +28,7 @@ pub(super) struct Choice<'a> {
     pub branch: usize,
 }
 
-/// A part of an object or array.
+/// A property of a JSON object or an item of an array, or a class of them, in a compatibility check.
 #[derive(Clone, Copy)]
 pub(super) enum Part<'a> {
     Property(&'a str),
@@ -45,7 +46,7 @@ impl<'a> Writer<'a> {
         Writer { types: self.types & types, ..self.clone() }
     }
 
-    /// The values that `schemas` accept too.
+    /// Narrows the writer's values to those that `schemas` accept too.
     pub(super) fn and(&self, schemas: &[Subschema<'a>], steps: &mut Steps) -> Result<Writer<'a>, SchemaError> {
         let mut writer = self.clone();
         let starts = [&self.schemas, schemas].concat();
@@ -59,7 +60,7 @@ impl<'a> Writer<'a> {
         self.schemas.iter().flat_map(|schema| schema.node.rules.iter().map(|rule| (*schema, rule)))
     }
 
-    /// The steps that it takes to look at each rule.
+    /// The steps charged for examining all of the writer's rules.
     pub(super) fn steps(&self) -> usize {
         1 + self.choices.len() + self.schemas.iter().map(|schema| 1 + schema.node.rules.len()).sum::<usize>()
     }
@@ -84,7 +85,7 @@ impl<'a> Writer<'a> {
         self.rules().any(|(_, rule)| matches!(&rule.kind, Kind::Required(names) if names.contains(name)))
     }
 
-    /// The first `anyOf` or `oneOf` whose branch is not chosen yet.
+    /// Returns the first `anyOf` or `oneOf` of the writer's schema for which no branch has been chosen yet.
     pub(super) fn open_union(&self) -> Option<(Subschema<'a>, &'a Rule)> {
         // Unions are chosen in their order, and a choice adds schemas only at the end.
         self.rules().filter(|(_, rule)| matches!(rule.kind, Kind::AnyOf | Kind::OneOf)).nth(self.choices.len())
@@ -101,7 +102,7 @@ impl<'a> Writer<'a> {
         Ok(writer)
     }
 
-    /// All values, if an `enum` or their type lists them.
+    /// Returns all values that the writer's schema allows, if an `enum` or their type makes them enumerable.
     pub(super) fn values(&self, steps: &mut Steps) -> Result<Option<Vec<&'a Value>>, SchemaError> {
         static PLAIN: [Value; 3] = [Value::Null, Value::Bool(false), Value::Bool(true)];
         let listed = self.rules().find_map(|(_, rule)| match &rule.kind {
@@ -129,7 +130,7 @@ impl<'a> Writer<'a> {
         Ok(Some(values))
     }
 
-    /// The values of a property or item.
+    /// Returns what the writer's schema allows for one property or item.
     pub(super) fn part(&self, part: Part<'_>, steps: &mut Steps) -> Result<Writer<'a>, SchemaError> {
         steps.take(self.steps())?;
         let mut schemas = Vec::new();
@@ -144,7 +145,7 @@ impl<'a> Writer<'a> {
         Writer::any(Types::ALL).and(&schemas, steps)
     }
 
-    /// Whether no value is also one of `schema`, as far as a short search shows.
+    /// Whether no value of the writer's schema is also valid for `schema`, as far as a short search can prove.
     pub(super) fn excludes(&self, schema: Subschema<'a>, steps: &mut Steps) -> Result<bool, SchemaError> {
         Ok(!self.types.overlaps(schema.node.types) || self.and(&[schema], steps)?.is_empty(3, steps)?)
     }
@@ -188,7 +189,7 @@ impl<'a> Writer<'a> {
 }
 
 impl Part<'_> {
-    /// The schemas that a rule has for this part. `None` if that is not known.
+    /// Returns the subschemas that a rule applies to this property or item. `None` if that is not known.
     pub(super) fn schemas_in(self, rule: &Rule, steps: &mut Steps) -> Result<Option<Vec<Id>>, SchemaError> {
         let present = |id| Vec::from_iter((id != ABSENT).then_some(id));
         Ok(match (self, &rule.kind) {
@@ -212,7 +213,7 @@ impl Part<'_> {
         if let Part::Item(_) = self { Kind::UnevaluatedItems } else { Kind::UnevaluatedProperties }
     }
 
-    /// Whether any keyword may evaluate the part before the `unevaluated…` keyword of `schema` does.
+    /// Whether any keyword may evaluate this property or item before the `unevaluated…` keyword of `schema` does.
     fn may_be_evaluated(self, schema: Subschema<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
         for inner in reach(vec![schema], Kind::is_in_place, steps)? {
             for rule in &inner.node.rules {
@@ -240,7 +241,7 @@ fn is_always_applied<'a>(inner: Subschema<'a>, schema: Subschema<'a>, steps: &mu
     Ok(reach(vec![schema], |kind| *kind == Kind::AllOf, steps)?.contains(&inner))
 }
 
-/// `None` if a keyword cannot be checked.
+/// Whether a schema accepts a value. `None` if a keyword cannot be checked.
 pub(super) fn accepts(schema: Subschema<'_>, value: &Value, steps: &mut Steps) -> Result<Option<bool>, SchemaError> {
     with_validator(steps, |validator| validator.accepts(schema, value))
 }
@@ -257,7 +258,7 @@ fn with_validator<'a, T>(
     Ok(result.ok())
 }
 
-/// `starts`, and then the schemas that they lead to through rules of some kinds. Each is there once.
+/// Returns `starts` and all subschemas reachable from them through rules of certain kinds, without duplicates.
 fn reach<'a>(
     starts: Vec<Subschema<'a>>,
     follows: fn(&Kind) -> bool,

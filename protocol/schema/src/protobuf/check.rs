@@ -9,14 +9,15 @@ use crate::limits;
 
 const PACKED: u32 = 2;
 
-/// What a schema and its references have together.
+/// Running totals over a Protobuf schema and its references, which are checked against limits.
 #[derive(Clone, Default)]
 pub(super) struct Totals {
     extensions: usize,
     name_bytes: usize,
 }
 
-/// Checks an element before the library sees it. That keeps each full name, and searches some lists once for each of their uses.
+/// Checks the limits of an element before `prost-reflect` sees it. That library keeps each full name, and searches some
+/// lists once for each of their uses.
 pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Totals) -> Result<(), String> {
     totals.name_bytes += name.len();
     if matches!(element, Element::Field(field) if !field.extendee.is_empty()) {
@@ -58,7 +59,7 @@ pub(super) fn before_linking(name: &str, element: &Element<'_>, totals: &mut Tot
     }
 }
 
-/// Checks what the printer and the codec rely on: that an entry has a key and a value.
+/// Checks that a Protobuf map entry message has a key and a value, which the printer and the codec rely on.
 pub(super) fn map_entry(name: &str, entry: &Message) -> Result<(), String> {
     let only_fields = entry.messages.is_empty() && entry.enums.is_empty() && entry.extension_ranges.is_empty();
     if let [key, value] = &entry.fields[..]
@@ -85,7 +86,7 @@ pub(super) fn entry_name(field: &str) -> String {
     camel_case(&format!("_{field}")) + "Entry"
 }
 
-/// Rejects a text that is of no use, which is what remains of one that has lost its line breaks.
+/// Rejects a file that defines and imports nothing, which is what remains of one that has lost its line breaks.
 pub(super) fn has_content(file: &File, text: &str) -> Result<(), String> {
     let File { imports, messages, enums, services, extensions, .. } = file;
     if imports.len() + messages.len() + enums.len() + services.len() + extensions.len() > 0 {
@@ -188,7 +189,8 @@ fn check_count(name: &str, count: usize, what: &str, limit: usize) -> Result<(),
     Ok(())
 }
 
-/// A schema may be a copy of `descriptor.proto`. The library then takes the options from it, and panics if they have other types.
+/// Checks that a copy of `descriptor.proto` keeps the types of the standard options. `prost-reflect` takes the options
+/// from such a copy, and panics if they have other types.
 fn standard_options(name: &str, message: &Message) -> Result<(), String> {
     if !name.starts_with("google.protobuf.") || !name.ends_with("Options") {
         return Ok(());

@@ -1,7 +1,7 @@
 //! Loads the imports of a file, and has `prost-reflect` resolve its names and compile its options.
 //!
-//! The library gets a copy without the things on which it is slow or wrong: places in the text, defaults, reserved numbers,
-//! public imports, names in JSON, and the mark of map entries, whose order it would lose.
+//! The library gets a copy without the things on which it is slow or wrong: source locations, defaults, reserved
+//! numbers, public imports, names in JSON, and the mark of map entries, whose order it would lose.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::mem::take;
@@ -10,7 +10,7 @@ use prost::Message as _;
 use prost_reflect::DescriptorPool;
 
 use super::descriptor::{self, Element, Field, File, MAP_ENTRY, Mistake, Type, WrittenOptions, camel_case};
-use super::source::{self, Places};
+use super::source::{self, SourceLocations};
 use super::{builtin, check, literal};
 use crate::{Checks, SchemaError, Source, limits};
 
@@ -24,7 +24,7 @@ pub(super) struct Linker<'a> {
     references: HashMap<&'a str, &'a str>,
     /// The index in `files` of each import. `None` while its own imports are loaded.
     indexes: HashMap<String, Option<usize>>,
-    /// Each after its imports.
+    /// The linked files, each after its imports.
     pub files: Vec<Linked>,
     pub pool: DescriptorPool,
     pub symbols: HashMap<String, Symbol>,
@@ -34,11 +34,11 @@ pub(super) struct Linker<'a> {
 #[derive(Clone)]
 pub(super) struct Linked {
     pub file: File,
-    /// For each earlier file, whether importing this one makes it visible.
+    /// For each earlier file, whether importing this file also makes that one visible, as through `import public`.
     exports: Vec<bool>,
 }
 
-/// What a full name stands for, as far as the printer needs to know.
+/// The kind of Protobuf element that a full name refers to, as far as the printer needs to know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Symbol {
     MapEntry,
@@ -58,7 +58,7 @@ impl<'a> Linker<'a> {
     pub(super) fn add_imports(
         &mut self,
         file: &mut File,
-        places: &Places<'_>,
+        places: &SourceLocations<'_>,
         depth: usize,
     ) -> Result<(), SchemaError> {
         let mut seen = HashSet::new();
@@ -82,7 +82,7 @@ impl<'a> Linker<'a> {
         Ok(())
     }
 
-    /// Adds a file whose imports are there.
+    /// Adds a Protobuf file whose imports have already been added.
     pub(super) fn add(&mut self, mut file: File, checks: Checks) -> Result<(), Mistake> {
         let mut indexes = file.public_imports.iter().chain(&file.weak_imports);
         if let Some(index) = indexes.find(|&&index| file.imports.get(index as usize).is_none()) {
@@ -139,7 +139,7 @@ impl<'a> Linker<'a> {
         let reference = if well_known { None } else { self.references.get(path) };
         let (mut file, places) = match (reference, built_in) {
             (Some(text), _) => source::read(text).map_err(in_reference)?,
-            (None, Some(file)) => (file.clone(), Places::default()),
+            (None, Some(file)) => (file.clone(), SourceLocations::default()),
             (None, None) => {
                 return Err(mistake(format!("the import {path:?} is not built in; add a reference with this name")));
             }
@@ -220,7 +220,7 @@ impl<'a> Linker<'a> {
         visible
     }
 
-    /// Returns what the library has found for each element, in the order of [`File::walk`].
+    /// Returns the names that the Protobuf compiler library resolved for each element, in the order of [`File::walk`].
     fn resolve(&mut self, file: &File) -> Result<VecDeque<Resolved>, Mistake> {
         let name = self.files.len().to_string();
         let visible = self.visible(file, 0..file.imports.len());
@@ -256,7 +256,7 @@ impl<'a> Linker<'a> {
         Ok(resolved)
     }
 
-    /// Takes over what the library has found, and notes the element's name.
+    /// Copies the resolved names into an element, and records the element's own name.
     fn update(
         &mut self,
         name: &str,
@@ -323,7 +323,7 @@ struct Resolved {
     names: (String, String),
 }
 
-/// Takes out what the library must not see.
+/// Removes from an element what `prost-reflect` would reject or handle wrongly.
 fn reduce(element: Element<'_>, proto3: bool) {
     match element {
         Element::Message(message) => {
@@ -363,7 +363,7 @@ fn uses_meta(file: &mut File) -> bool {
     walked.is_ok() && used
 }
 
-/// Whether a name is among the full `names`, and stands for no other of them in a scope.
+/// Whether a name is among the full `names`, and cannot resolve to another of them from within any scope.
 fn is_only_at_root(name: &str, scope: &str, names: &HashSet<String>) -> bool {
     let mut scopes = scope.match_indices('.').map(|(end, _)| &scope[..end]).chain([scope]);
     names.contains(name) && scopes.all(|scope| !names.contains(&format!("{scope}.{name}")))

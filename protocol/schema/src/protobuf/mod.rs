@@ -31,7 +31,7 @@ use self::decode::Purpose;
 use self::descriptor::File;
 use self::link::Linker;
 use self::scope::Entries;
-use self::source::Places;
+use self::source::SourceLocations;
 use self::types::Types;
 use crate::json::Json;
 use crate::outline::{Outline, Walk};
@@ -44,7 +44,8 @@ const FILE_NAME: &str = "default";
 #[derive(Debug)]
 pub(crate) struct ProtobufSchema {
     types: Types,
-    /// An imported schema is kept as it came, so it is of use even if it cannot be printed.
+    /// The schema's stored form, or why it cannot be printed. An imported schema is kept as it came, so it is of use
+    /// even then.
     stored: Result<String, SchemaError>,
     with_entries: Result<String, SchemaError>,
     normalized: Result<String, SchemaError>,
@@ -80,7 +81,12 @@ impl ProtobufSchema {
         })
     }
 
-    fn link(mut linker: Linker<'_>, file: File, places: &Places<'_>, checks: Checks) -> Result<Self, SchemaError> {
+    fn link(
+        mut linker: Linker<'_>,
+        file: File,
+        places: &SourceLocations<'_>,
+        checks: Checks,
+    ) -> Result<Self, SchemaError> {
         linker.add(file, checks).map_err(|mistake| places.locate(mistake))?;
         let types = Types::new(&linker.files).map_err(SchemaError::new)?;
 
@@ -123,7 +129,7 @@ impl ProtobufSchema {
         Walk::deepest(&|walk| outline::of_message(&self.types, message, walk))
     }
 
-    /// Returns whether the schema knows all fields of the record.
+    /// Appends a record as JSON. Returns whether the schema knows all its fields.
     pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<bool, RecordError> {
         decode::decode(&self.types, payload, Purpose::Reading, json)
     }

@@ -27,7 +27,7 @@ enum Fallback {
 #[derive(Clone, Copy)]
 struct DatumReader<'de> {
     datum: &'de Datum<'de>,
-    /// The name of the value's field, if the type reads it as the enum of its oneof.
+    /// The name of the value's Protobuf field, used as the variant name if the Rust type reads its oneof as an enum.
     variant: Option<&'de str>,
     fallback: Fallback,
 }
@@ -318,8 +318,9 @@ fn visit_integer<'de, V: Visitor<'de>>(number: i128, visitor: V) -> Result<V::Va
     }
 }
 
-/// The types of `rust_decimal` and `bigdecimal` ask for no form, and would accept a double that has lost digits. Only
-/// their description tells them from `serde_json::Value`, which has to get a number.
+/// Whether a serde visitor is that of a decimal type. Those of `rust_decimal` and `bigdecimal` ask for no form, and
+/// would accept a double that has lost digits. Only their description tells them from `serde_json::Value`, which has to
+/// get a number.
 fn expects_decimal(visitor: &dyn Expected) -> bool {
     visitor.to_string().to_ascii_lowercase().contains("decimal")
 }

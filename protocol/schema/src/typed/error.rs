@@ -10,25 +10,25 @@ use crate::RecordError;
 /// A record that was not read into a type. The text names the field.
 #[derive(Debug)]
 pub struct ReadError {
-    /// Such as `.items.price`.
+    /// The path of the field within the record, such as `.items.price`.
     path: String,
     message: String,
     complaint: Complaint,
-    /// The innermost value decides it.
+    /// Whether the record or the type is at fault. The innermost failing value decides that.
     kind: Option<ReadErrorKind>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadErrorKind {
-    /// The record is damaged, or has a value that the type cannot hold. Others of its schema may fit.
+    /// The record is damaged, or has a value that the Rust type cannot hold. Other records of its schema may still fit.
     Record,
-    /// The type does not fit the schema.
+    /// The Rust type does not fit the schema.
     Type,
-    /// The type has other fields or symbols than the schema, so it may be that of another version.
+    /// The Rust type has other fields or enum symbols than the schema, so it may be meant for another schema version.
     Version,
 }
 
-/// What the type has said.
+/// The kind of error that the Rust type's `Deserialize` has reported.
 #[derive(Clone, Copy, Debug)]
 enum Complaint {
     WrongType,
@@ -42,7 +42,8 @@ impl ReadError {
         self.kind.unwrap_or(ReadErrorKind::Type)
     }
 
-    /// Says which value the type was reading. In doubt the type is at fault, because applications skip bad records.
+    /// Classifies the error by the value that the type was reading. In doubt the type is at fault, because applications
+    /// skip bad records.
     pub(super) fn at(self, datum: &Datum<'_>) -> Self {
         let kind = match (self.complaint, datum) {
             (_, Datum::Branch { value, .. }) => return self.at(value),

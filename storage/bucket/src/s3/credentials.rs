@@ -12,13 +12,13 @@ use crate::variables::Variables;
 pub enum Credentials {
     /// AWS's variables for keys, web identity and containers.
     Variables,
-    /// The metadata service of the host.
+    /// Credentials from the host's instance metadata service.
     Instance,
-    /// Keys that a catalog has handed out.
+    /// Access keys that a table catalog has issued.
     Keys(Keys),
 }
 
-/// What signs a request.
+/// The AWS keys that sign a request.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Keys {
     pub id: String,
@@ -41,7 +41,7 @@ struct Source {
     optional: Options,
 }
 
-/// In AWS's order.
+/// The sources of credentials, in AWS's order of precedence.
 const SOURCES: [Source; 4] = [
     Source {
         needed: &[("AWS_ACCESS_KEY_ID", Key::AccessKeyId), ("AWS_SECRET_ACCESS_KEY", Key::SecretAccessKey)],

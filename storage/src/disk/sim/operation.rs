@@ -27,10 +27,10 @@ pub enum OperationKind {
     SyncDir,
 }
 
-/// An operation.
+/// One recorded operation on the simulated disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
-    /// Its kind.
+    /// The kind of the operation.
     pub kind: OperationKind,
     /// The file or directory; for a rename, the new name.
     pub path: PathBuf,

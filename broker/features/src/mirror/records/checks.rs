@@ -19,14 +19,16 @@ use super::fetch::{self, Following, READ_COMMITTED};
 use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::limits::MIRROR_COMPARISONS;
 
-/// The special timestamps of ListOffsets, and the isolation with which the latest offset is the high watermark.
+/// The timestamp with which ListOffsets asks for the latest offset.
 const LATEST: i64 = -1;
+/// The timestamp with which ListOffsets asks for the earliest offset.
 const EARLIEST: i64 = -2;
+/// The isolation level at which the latest offset is the high watermark.
 const READ_UNCOMMITTED: i8 = 0;
-/// How long the source may search its remote storage for a time.
+/// How long the source cluster may search its remote storage for a timestamp, in milliseconds.
 const SEARCH_MS: i32 = 20_000;
 
-/// Returns each partition ready to be fetched, or with its failure.
+/// Checks mirrored partitions against the source before copying. Returns each one ready to fetch, or with its failure.
 pub(super) async fn check(
     shell: &Shell,
     connection: &BrokerConnection,
@@ -48,7 +50,7 @@ pub(super) async fn check(
 }
 
 async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, CopyFailure> {
-    partition.check_room(shell, 0)?;
+    partition.check_disk_space(shell, 0)?;
     let position = partition.position(shell).await?;
     if position.has_ended {
         return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));
@@ -112,7 +114,8 @@ impl Checks<'_> {
         }
     }
 
-    /// Lets partitions without records begin at a time, or at their end if they have nothing that late.
+    /// Starts empty mirrored partitions at the source's offset for a timestamp, or at its end if no record is that
+    /// late.
     async fn skip_to(&mut self, from_ms: i64) -> highwater_client::Result<()> {
         let is_new = |following: &Following| following.position.next_offset == Offset(0);
         // The end comes first, or a record that arrives in between would be skipped.
@@ -129,8 +132,8 @@ impl Checks<'_> {
         Ok(())
     }
 
-    /// The last batch must still be there: a source that is started from a copy of its disks repeats ids and epochs
-    /// (mirror rule 5).
+    /// Checks that the source still has each partition's last copied batch. A source that is restored from a copy of
+    /// its disks repeats ids and epochs (mirror rule 5).
     async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
         let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
         let mut outcomes = Vec::new();

@@ -13,7 +13,7 @@ use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-/// A partition, for one term of this node and one revision of its mirror.
+/// A mirrored partition that this node leads, valid for one Raft term and one revision of the mirror.
 pub(super) struct LedPartition {
     pub(super) topic: Arc<str>,
     pub(super) index: i32,
@@ -23,15 +23,15 @@ pub(super) struct LedPartition {
     pub(super) source_epoch: i32,
     pub(super) term: LeaderEpoch,
     pub(super) progress: Arc<Progress>,
-    /// The supervisor holds the other end for as long as it wants the partition copied.
+    /// Alive for as long as the supervisor wants the partition copied.
     pub(super) wanted: Weak<()>,
     /// The failures since the last fetch that worked.
     pub(super) failures: u32,
-    /// Since when the source lacks the topic.
+    /// Since when the source cluster has reported that the topic does not exist.
     pub(super) gone_since: Option<Instant>,
 }
 
-/// Why a partition goes back to its router.
+/// Why copying of a mirrored partition was interrupted.
 #[derive(Clone, Debug)]
 pub(super) enum CopyFailure {
     /// The failure may be temporary.
@@ -53,7 +53,7 @@ impl LedPartition {
         self.wanted.strong_count() > 0
     }
 
-    /// Does nothing if a newer job has taken over the partition.
+    /// Sets the partition's reported copy state, unless a newer job has taken over the partition.
     pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
         if self.is_wanted() {
             self.progress.set_state(state, error);
@@ -90,7 +90,7 @@ impl LedPartition {
         }
     }
 
-    /// Returns how far the log is, with all requests that were submitted before.
+    /// Returns the mirror's position in the log, including all requests that were submitted before.
     pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
         let Reply::Position(position) = self.submit(shell, MirrorRequest::Position).await? else {
             unreachable!("the machine answers with its position");
@@ -100,8 +100,8 @@ impl LedPartition {
         Ok(*position)
     }
 
-    /// Checks that this node and the others have room for records of this size, and counts them.
-    pub(super) fn check_room(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
+    /// Checks that this node and the others have disk space for records of this size, and counts them against it.
+    pub(super) fn check_disk_space(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
         let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
         Err(CopyFailure::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))

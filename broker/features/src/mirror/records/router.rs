@@ -20,21 +20,22 @@ use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::Source;
 use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
 
-/// The task for one revision of a mirror. Dropping it ends that task and its links.
+/// The task that assigns the partitions of one revision of a mirror to source connections. Dropping it ends the task
+/// and those connections.
 ///
-/// Its channels need no limits, because each partition is in one place.
+/// Its channels need no bounds, because each partition is in only one of them at a time.
 pub(super) struct Router {
     _task: OwnedTask,
     inbox: UnboundedSender<(LedPartition, Step)>,
 }
 
-/// What a partition needs next.
+/// The next step that a mirrored partition needs before it can be copied.
 pub(super) enum Step {
-    /// Find out whether it is stopped.
+    /// Check whether the partition is stopped.
     Begin { is_paused: bool, forgets_failure: bool },
-    /// Find its leader at the source.
+    /// Find the partition's leader at the source.
     Route,
-    /// Store why it is stopped.
+    /// Store why the partition is stopped.
     Stop(Stop),
 }
 
@@ -61,11 +62,11 @@ impl Router {
 struct Task {
     shell: Arc<Shell>,
     mirror: Arc<Mirror>,
-    /// Is set once the settings have passed their check.
+    /// The state that the links to the source share. Set once the mirror's settings have passed their check.
     source: Option<Arc<Shared>>,
     /// The partitions, each with the time of its next step.
     waiting: Vec<(Instant, LedPartition, Step)>,
-    /// By the id of the source's broker.
+    /// The channels to the links, by the id of the source's broker.
     links: BTreeMap<i32, UnboundedSender<Vec<LedPartition>>>,
     running: JoinSet<()>,
 }
@@ -94,7 +95,8 @@ impl Task {
         }
     }
 
-    /// Takes the steps that need no source, and returns the partitions to route.
+    /// Runs the steps that need no request to the source. Returns the partitions whose source leader has to be looked
+    /// up.
     async fn take_local_steps(&mut self, partitions: Vec<(LedPartition, Step)>) -> Vec<LedPartition> {
         let steps =
             partitions.iter().map(|(partition, step)| local_step(&self.shell, &self.mirror.name, partition, step));
@@ -171,7 +173,7 @@ impl Task {
         );
     }
 
-    /// Shows why partitions are not copied, and lets them wait.
+    /// Reports why partitions are not being copied, and schedules their retries.
     fn note_failures(&mut self, failures: Vec<(LedPartition, CopyFailure)>) {
         let mut lasting = Vec::new();
         for (mut partition, failure) in failures.into_iter().filter(|(partition, _)| partition.is_wanted()) {
@@ -199,7 +201,7 @@ impl Task {
     }
 }
 
-/// Returns whether the partition is to be copied.
+/// Takes a step that needs no source. Returns whether the partition is to be copied.
 async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, CopyFailure> {
     match step {
         Step::Route => Ok(true),
@@ -239,7 +241,8 @@ fn next_try(partition: &mut LedPartition) -> Instant {
     Instant::now() + pause
 }
 
-/// Only without ids does the log have to remember that a topic was deleted. With them, each look at the source shows it again.
+/// Whether a source without topic ids has lacked the topic for so long that it counts as deleted. With ids, each check
+/// shows a deletion again, so it need not be stored.
 fn is_gone_for_good(partition: &mut LedPartition) -> bool {
     if !partition.source_id.is_nil() {
         return false;

@@ -47,7 +47,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _
     }
 }
 
-/// Keep the reserved memory until the response is encoded.
+/// Lists the ACLs that match the request's filter. Keep the returned memory reservation until the response is encoded.
 fn describe_acls(
     context: &RequestContext,
     request: &DescribeAclsRequest,
@@ -119,7 +119,7 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
     })
 }
 
-/// Repeats a deletion that the controller makes in parts, for as long as this node can list all that was deleted.
+/// Repeats an ACL deletion that the controller performs in parts, as long as this node can list all deleted ACLs.
 async fn delete_remaining(
     shell: &Arc<Shell>,
     request: DeleteAclsRequest,

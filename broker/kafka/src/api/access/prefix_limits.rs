@@ -20,7 +20,7 @@ use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::{Rights, missing_right};
 use crate::api::request::{Answer, RequestContext};
 
-/// Most topics that a response names as outside one bound.
+/// Maximum number of topics that a response lists as violating one limit of a prefix.
 const NAMED_TOPICS: usize = 10;
 
 pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actions: &mut Actions) -> Answer {
@@ -62,7 +62,8 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLimitsRequest,
     })
 }
 
-/// Without a right on the cluster, a client sees a prefix if it may describe a topic of that name.
+/// Returns the prefix limits that the client may see: all with DESCRIBE on the cluster, or else those whose prefix it
+/// may describe as a topic.
 fn visible_prefixes(context: &RequestContext, image: &Image, only: Option<&str>) -> Vec<PrefixLimits> {
     let rights = context.rights(image);
     let sees_all = rights.may(Operation::Describe, Resource::Cluster);

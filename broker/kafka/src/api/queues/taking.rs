@@ -18,15 +18,16 @@ use crate::api::limits::{QUEUE_LOAD_WAIT, QUEUE_RESPONSE_BYTES};
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;
 
-/// What a request wants to take.
+/// A request's attempt to take records from several queues.
 pub(super) struct Taking<'a> {
     pub(super) context: &'a RequestContext,
     pub(super) group: &'a str,
     pub(super) origin: Origin,
-    /// Sorted.
+    /// The partitions to take records from, sorted.
     pub(super) partitions: Vec<PartitionId>,
     pub(super) holder: Holder,
-    /// For all partitions together. With no records at all, the request only looks whether there are any.
+    /// The limits for all partitions together. With a limit of 0 records, the request only checks whether there are
+    /// any.
     pub(super) limits: Limits,
     pub(super) min_bytes: usize,
     pub(super) max_wait: Duration,
@@ -34,7 +35,7 @@ pub(super) struct Taking<'a> {
     pub(super) session: Option<&'a ShareSession>,
 }
 
-/// What a request has got.
+/// The records and errors that a request has got from its queues.
 #[derive(Default)]
 pub(super) struct Takings {
     /// The partitions with records or an error.
@@ -43,7 +44,7 @@ pub(super) struct Takings {
     pub(super) is_isolated: bool,
     pub(super) throttle_time_ms: i32,
     empty: Vec<EmptyQueue>,
-    /// Whether the watch waits at further queues.
+    /// Whether the group's watch waits at further empty queues on behalf of this request.
     is_watching: bool,
 }
 
@@ -95,7 +96,7 @@ impl Taking<'_> {
         }
     }
 
-    /// Takes what is there now. Rights and quotas count as they are now, and before anything is locked.
+    /// Acquires the records that are available now, without waiting. Checks permissions and quotas before locking any.
     async fn take_once(&self, watch: Option<&Watch>) -> Result<Takings, QueueError> {
         let context = self.context;
         let mut takings = Takings::default();
@@ -146,7 +147,7 @@ impl Taking<'_> {
         Ok(takings)
     }
 
-    /// Returns the partitions that may have records or an error. Each call begins with another one, so that none starves.
+    /// Returns the partitions that may have records or an error. Each call starts at another one, so that none starves.
     fn worth_a_look(&self, rights: &Rights<'_>, watch: Option<&Watch>) -> Vec<PartitionId> {
         let mut partitions = Vec::new();
         for of_topic in self.partitions.chunk_by(|left, right| left.0 == right.0) {
@@ -158,8 +159,8 @@ impl Taking<'_> {
                 _ => partitions.extend(of_topic),
             }
         }
-        let turn = self.context.shell.queues.next_turn() % partitions.len().max(1);
-        partitions.rotate_left(turn);
+        let rotation = self.context.shell.queues.next_rotation() % partitions.len().max(1);
+        partitions.rotate_left(rotation);
         partitions
     }
 
@@ -239,7 +240,7 @@ impl Taking<'_> {
     }
 }
 
-/// Waits for the records of a queue that is loaded, or else for its load.
+/// Waits for new records in a queue or, if its state is not loaded yet, for the load to finish.
 async fn wait(EmptyQueue { queue, is_loaded }: &EmptyQueue) -> (PartitionId, Result<(), QueueError>) {
     let result = if *is_loaded { queue.wait().await } else { queue.loaded().await };
     ((queue.id.topic_id, queue.id.partition), result)

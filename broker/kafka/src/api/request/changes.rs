@@ -26,7 +26,7 @@ const UNKNOWN_OUTCOME: &str = "unknown, because the client has disconnected";
 
 /// A change of one resource.
 pub(crate) struct Change {
-    /// As in `topic:orders`.
+    /// The changed resource, such as `topic:orders`.
     resource: String,
     /// What was to be changed, without secrets.
     detail: String,
@@ -55,7 +55,7 @@ pub(super) fn report<R: ChangeRequest + Send + 'static>(
 
 struct ChangeReport<R: ChangeRequest> {
     context: RequestContext,
-    /// `None` once it was reported.
+    /// The request whose changes are to be audited. `None` once they were.
     request: Option<R>,
 }
 
@@ -177,7 +177,7 @@ pub(crate) fn change(resource: impl Display, detail: impl Into<String>, code: Op
     Change { resource: resource.to_string(), detail: detail.into(), code }
 }
 
-/// Returns the error codes in a response by what they are about, and none without a response. Of two results for the same, the first
+/// Returns a response's error codes by resource; none without a response. For a duplicate resource, the first result
 /// counts.
 pub(crate) fn codes<'a, R, K: Ord, I: Iterator<Item = (K, i16)>>(
     response: Option<&'a R>,

@@ -37,7 +37,7 @@ use crate::api::limits::LEAST_RESPONSE_BYTES;
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {
-    /// No response. An error closes the connection: a produce with `acks=0`.
+    /// No response is sent, as for a produce with `acks=0`. An error closes the connection.
     ErrorOnly(Pin<Box<dyn Future<Output = Option<ErrorCode>> + Send>>),
     /// No response: the client has to repeat the request on a new connection.
     Reconnect,
@@ -45,9 +45,9 @@ pub(crate) enum Answer {
     Ready(Response),
     /// Slow work has to be done first. The connection's next request waits for it, so that records keep their order.
     Preparing(Pin<Box<dyn Future<Output = Answer> + Send>>),
-    /// The response is on its way.
+    /// A future for the response. Later requests of the connection may start meanwhile.
     Pending(Pin<Box<dyn Future<Output = Response> + Send>>),
-    /// The response is on its way, and no other request of this connection starts before it is ready.
+    /// A future for the response. No other request of this connection starts before it completes.
     Exclusive(Pin<Box<dyn Future<Output = Response> + Send>>),
 }
 
@@ -64,10 +64,10 @@ pub(crate) struct RequestParts {
     pub(crate) client: RemoteClient,
     /// Who the client is.
     pub(crate) session: Arc<Session>,
-    /// Stops reading from the client.
+    /// Pauses reading from the client's connection, to enforce quotas.
     pub(super) mute: Arc<Mute>,
     pub(super) key: ApiKey,
-    /// What the handler may ask for.
+    /// The permissions that the handler may check, as its route declares them.
     pub(super) needs: Needs,
     /// Whether ACLs limit what the client may do.
     pub(super) is_limited: bool,
@@ -123,7 +123,7 @@ impl RequestContext {
         self.is_limited.then(|| Arc::clone(&self.session))
     }
 
-    /// Returns whose view a response shows, if ACLs limit what the client may see.
+    /// Returns the user for whom a response is filtered, if ACLs limit what the client may see.
     pub(crate) fn viewer(&self) -> Option<Viewer> {
         self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
     }
@@ -140,12 +140,12 @@ impl RequestContext {
         first_fetches.note(connection, offset, client);
     }
 
-    /// Returns as whom the client takes turns for work on a topic.
+    /// Returns the identity under which the client gets its fair share of work on a topic.
     pub(crate) fn party(&self, topic: &str) -> Party {
         Party::new(self.session.user(), topic, &self.client_id)
     }
 
-    /// Returns as whom it takes turns for memory that its connection holds until it has read the response.
+    /// Returns the identity under which the client gets its fair share of the memory for responses.
     pub(crate) fn response_party(&self) -> Party {
         Party::new(self.session.user(), (self.key.number(), &self.client_id), self.client.connection.number)
     }
@@ -171,7 +171,7 @@ impl RequestContext {
         permit.amount().max(READ_BYTES)
     }
 
-    /// Corrects that reservation once the size is known.
+    /// Corrects the memory reservation of the response once its size is known.
     pub(crate) fn count_response(&self, bytes: usize) {
         let mut memory = self.response_memory.lock();
         if bytes <= READ_BYTES {
@@ -289,7 +289,7 @@ impl RequestContext {
         Response { memory: Some(Box::new(memory)), ..response }
     }
 
-    /// Like [`Self::respond_broad`], but equal requests share the response.
+    /// Like [`Self::respond_broad`], but equal concurrent requests share one response.
     pub(crate) fn respond_shared<M: Message + Send + 'static>(
         &self,
         question: SharedRequest,

@@ -26,7 +26,7 @@ use super::timeouts::{has_time, request_timeout};
 /// First version whose clients know the error for too many changes of partitions.
 const DELETE_TOPICS_WITH_QUOTA: i16 = 5;
 
-/// Whether a deletion begins with a backup, where backups are on.
+/// Whether a topic gets a final backup before it is deleted, if backups are enabled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LastBackup {
     Make,
@@ -37,7 +37,8 @@ pub(crate) enum LastBackup {
 pub(crate) enum Deletion {
     Rejected(DeleteTopicsResponse),
     Submitted(BoxFuture<'static, DeleteTopicsResponse>),
-    /// It has not reached the controller yet, so the next request of the connection has to wait.
+    /// The last backup is running. The deletion has not reached the controller yet, so the connection's next request
+    /// has to wait.
     BackingUp(BoxFuture<'static, DeleteTopicsResponse>),
 }
 

@@ -10,13 +10,13 @@ use highwater_services::base::meters::BURST;
 use super::response::Response;
 use super::{Answer, RequestContext};
 
-/// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the
-/// debt counts for the next request.
+/// The longest time for which one response throttles a connection. Clients would give up if it were longer. The rest of
+/// the delay carries over to the next request.
 const LONGEST_MUTE: Duration = BURST;
 /// The longest time for which one response mutes a connection that exceeds its request time quota, as in Kafka.
 const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
 
-/// Where a client stands with one of its quotas.
+/// A client's state with respect to one quota: its throttle time and the quota's rate.
 struct QuotaStanding {
     /// For how long the client has to wait.
     wait: Duration,
@@ -74,7 +74,7 @@ impl RequestContext {
         Some(milliseconds(wait))
     }
 
-    /// Stops reading from the client for some time. Returns it, in ms.
+    /// Throttles the client by not reading from it for some time. Returns that time in milliseconds.
     fn slow_down(&self, key: QuotaKey, wait: Duration) -> i32 {
         if wait.is_zero() {
             return 0;
@@ -85,7 +85,7 @@ impl RequestContext {
         milliseconds(wait)
     }
 
-    /// Charges the client without slowing it down. Returns `None` if no quota applies.
+    /// Counts usage against the client's quota without throttling it. Returns `None` if no quota applies.
     fn measure(&self, key: QuotaKey, used: f64) -> Option<QuotaStanding> {
         if !self.has_quotas {
             return None;
@@ -99,17 +99,18 @@ impl RequestContext {
     }
 }
 
-/// Returns the longest time for which a quota stops a connection at once.
+/// Returns the longest time for which a quota throttles a connection in one step.
 pub(crate) fn longest_mute(key: QuotaKey) -> Duration {
     if key == QuotaKey::RequestPercentage { LONGEST_MUTE_FOR_TIME } else { LONGEST_MUTE }
 }
 
-/// 100 stands for one core.
+/// Converts CPU time to the unit of request quotas, in which 100 per second is one core.
 fn percent(taken: Duration) -> f64 {
     taken.as_secs_f64() * 100.0
 }
 
-/// Never 0 for a client that has to wait: it would take an empty response for a wrong one.
+/// Rounds a throttle time up to milliseconds. A client that has to wait must never get 0: it would take the empty
+/// response for a wrong one.
 fn milliseconds(wait: Duration) -> i32 {
     i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX)
 }

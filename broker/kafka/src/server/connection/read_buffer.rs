@@ -19,8 +19,8 @@ use crate::server::limits::{
 use crate::server::proxy;
 
 thread_local! {
-    /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
-    /// buffers.
+    /// A buffer that the idle connections of a thread read into, so that ten thousand idle connections need no ten
+    /// thousand buffers.
     static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into());
 }
 
@@ -96,7 +96,7 @@ impl Connection {
         Ok(LENGTH_BYTES + self.announced_length()?.unwrap_or(0))
     }
 
-    /// Returns whether this connection has the right to a large buffer, or gets it now.
+    /// Returns whether this connection has a permit for a large read buffer, acquiring one if it is free.
     fn try_widen(&mut self) -> bool {
         if self.wide_reads.is_none() {
             self.wide_reads = self.shell.budget.wide_reads.try_take(self.party, 1);
@@ -105,7 +105,7 @@ impl Connection {
     }
 
     /// Takes memory for the request that is arriving, if the buffer is large already.
-    pub(super) async fn make_room(&mut self) -> Result<(), CloseReason> {
+    pub(super) async fn reserve_for_arriving(&mut self) -> Result<(), CloseReason> {
         let unreserved = unreserved_bytes();
         if self.read.len() < unreserved {
             self.buffer_memory = None;
@@ -128,7 +128,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests take turns.
+    /// Reserves free memory for a request that the pool cannot count in full. On a small node, such requests run one
+    /// after another.
     async fn reserve_large(&mut self, bytes: usize) -> Result<(), CloseReason> {
         let is_counted = self.buffer_memory.as_ref().is_some_and(|permit| permit.amount() >= bytes);
         if is_counted || self.reservation.is_some() || bytes <= self.shell.budget.memory.largest_permit() {
@@ -168,7 +169,7 @@ impl Connection {
         }
         // A connection that waits keeps its socket buffer full. Only closing it frees that.
         let used = memory::current();
-        let is_line_long = self.shell.budget.memory.waiting_parties() >= MEMORY_WAITERS;
+        let is_line_long = self.shell.budget.memory.waiting_callers() >= MEMORY_WAITERS;
         if used.free_for_buffers() == 0 || (used.is_short() && is_line_long) {
             return Err(CloseReason::NoMemory);
         }

@@ -23,9 +23,10 @@ pub use self::reservation::{NoMemory, Reservation, last_refusal, refuse, reserve
 use super::limits::{INODE_BYTES, LIMIT_CHECK, SOCKET_BYTES};
 use super::sockets;
 
-/// Below this limit, fixed buffers shrink no further.
+/// Fixed buffers are sized for at least this much memory, even if the limit is lower.
 const LEAST_BYTES: usize = 256 << 20;
-/// Has the memory request of a pod that has no limit. Older releases would reject a name that begins with `HIGHWATER_`.
+/// The environment variable with the memory request of a pod that has no limit. Older releases would reject a name that
+/// begins with `HIGHWATER_`.
 const REQUEST_VARIABLE: &str = "POD_MEMORY_REQUEST";
 
 static PROCESS: LazyLock<ProcessMemory> = LazyLock::new(ProcessMemory::new);
@@ -36,22 +37,22 @@ static SET_FREE_PAGES: OnceLock<fn(FreePages)> = OnceLock::new();
 pub enum FreePages {
     /// The allocator keeps free pages for ten seconds, or for as long as the node is idle. This is faster.
     Keep,
-    /// The thread that frees them returns them to the kernel.
+    /// The thread that frees pages returns them to the kernel at once.
     Return,
 }
 
-/// The last measurement.
+/// The last measurement of the process's memory use and limit.
 struct ProcessMemory {
     limit_bytes: AtomicUsize,
     is_in_container: AtomicBool,
-    /// What other processes and files in memory take of the same limit.
+    /// Memory that other processes and in-memory files use under the same limit.
     foreign_bytes: AtomicUsize,
     heap_bytes: AtomicUsize,
     kernel_bytes: AtomicUsize,
-    /// What may have been allocated since.
+    /// The bytes that may have been allocated since the last measurement.
     expected_bytes: AtomicUsize,
     requested_bytes: Option<usize>,
-    /// With the time at which it was read.
+    /// The memory limit, and when it was read.
     limit: Mutex<(Limit, Instant)>,
     free_pages: Mutex<FreePages>,
 }
@@ -73,7 +74,7 @@ impl ProcessMemory {
         }
     }
 
-    /// Returns the limit, which Kubernetes and `docker update` may change at any time.
+    /// Returns the memory limit, which Kubernetes and `docker update` may change at any time.
     fn limit(&self) -> Limit {
         let (limit, read_at) = &mut *self.limit.lock();
         if read_at.elapsed() >= LIMIT_CHECK {
@@ -104,7 +105,8 @@ impl ProcessMemory {
         }
     }
 
-    /// Returns whether that is a change. Other threads wait for it, so that they allocate nothing meanwhile.
+    /// Tells the allocator what to do with free pages, and returns whether that is a change. Other threads wait for
+    /// this call, so that they allocate nothing meanwhile.
     fn set_free_pages(&self, wanted: FreePages) -> bool {
         let Some(tell_allocator) = SET_FREE_PAGES.get() else { return false };
         let mut free_pages = self.free_pages.lock();
@@ -152,7 +154,8 @@ pub fn measure(open_files: usize) {
     }
 }
 
-/// Notes that the caller is about to use more memory. A burst of such calls measures the heap before [`measure`] would.
+/// Notes that the caller is about to allocate memory. A burst of such calls triggers a heap measurement before the next
+/// [`measure`].
 pub fn expect(bytes: usize) {
     let expected = PROCESS.expected_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
     if expected >= current().reserve_bytes() {
@@ -160,7 +163,7 @@ pub fn expect(bytes: usize) {
     }
 }
 
-/// Returns what this process uses, and what the other processes of its cgroup leave of the limit.
+/// Returns this process's memory use, and the part of the limit that other processes of its cgroup leave to it.
 pub fn current() -> MemoryUse {
     MemoryUse {
         limit_bytes: PROCESS.limit_bytes.load(Ordering::Relaxed).saturating_sub(foreign_bytes()),
@@ -168,19 +171,20 @@ pub fn current() -> MemoryUse {
     }
 }
 
-/// Returns the limit itself, and all that counts against it, as an operator sees them.
+/// Returns the container's memory limit and total use, as an operator sees them.
 pub fn of_container() -> MemoryUse {
     let limit_bytes = PROCESS.limit_bytes.load(Ordering::Relaxed);
     MemoryUse { limit_bytes, used_bytes: current().used_bytes + foreign_bytes() }
 }
 
-/// Like [`current`], once all that is promised has been filled.
+/// Returns the memory use as it will be once all reservations are filled.
 pub fn with_reservations() -> MemoryUse {
     let memory = current();
     MemoryUse { used_bytes: memory.used_bytes + reservation::total_bytes(), ..memory }
 }
 
-/// Like [`current`], but within the memory request of the pod. It sizes caches and buffers, and rejects nobody.
+/// Returns the memory use within the pod's memory request instead of its limit. This sizes caches and buffers, and
+/// rejects no request.
 pub fn planned() -> MemoryUse {
     let memory = current();
     MemoryUse { limit_bytes: memory.limit_bytes.min(available_bytes()), ..memory }
@@ -197,7 +201,7 @@ pub fn available_bytes() -> usize {
     limit_bytes.min(PROCESS.requested_bytes.unwrap_or(usize::MAX)).max(LEAST_BYTES)
 }
 
-/// Returns the size of a fixed buffer in this process.
+/// Scales a buffer's full size down to the memory that this process has.
 pub fn scaled(full_bytes: usize) -> usize {
     scaled_to(available_bytes(), full_bytes)
 }
@@ -222,7 +226,7 @@ pub(crate) fn is_half_free() -> bool {
     is_in_container() && !planned().is_above_half()
 }
 
-/// Whether a client may have this much more whatever it has already, because that makes memory short for nobody.
+/// Whether `bytes` more can be granted regardless of fair shares, because memory would not become short.
 pub(crate) fn has_plenty_for(bytes: usize) -> bool {
     let mut promised = with_reservations();
     promised.used_bytes = promised.used_bytes.saturating_add(bytes);

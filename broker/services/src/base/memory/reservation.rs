@@ -18,7 +18,7 @@ struct Refusal {
     at: Instant,
 }
 
-/// Memory that was free, and that a job is about to use. Dropping it ends the reservation.
+/// A reservation of free memory that a job is about to use. Dropping it ends the reservation.
 #[derive(Debug, Default)]
 pub struct Reservation {
     bytes: usize,
@@ -48,7 +48,7 @@ impl Reservation {
         RESERVED_BYTES.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Returns the part that is in use by now, which the measurement counts instead.
+    /// Reduces the reservation to `bytes`. The rest is in use by now, and the measurement counts it instead.
     pub fn shrink_to(&mut self, bytes: usize) {
         if bytes < self.bytes {
             RESERVED_BYTES.fetch_sub(self.bytes - bytes, Ordering::Relaxed);
@@ -80,7 +80,7 @@ pub async fn reserve_within(bytes: usize, wait: Duration) -> Result<Reservation,
     reserve(bytes)
 }
 
-/// Returns the error for a job that does not fit, and has health report it.
+/// Returns the error for a job that does not fit into memory, and records it for the health report.
 pub fn refuse(needed_bytes: usize) -> NoMemory {
     let free_bytes = current().free_for_buffers().saturating_sub(total_bytes());
     let refusal = NoMemory { needed_bytes, free_bytes, limit_bytes: of_container().limit_bytes };
@@ -88,7 +88,7 @@ pub fn refuse(needed_bytes: usize) -> NoMemory {
     refusal
 }
 
-/// Returns the last job that did not fit, if that was recent.
+/// Returns the last job that was rejected for lack of memory, if that was recent.
 pub fn last_refusal() -> Option<NoMemory> {
     let refusal = (*LAST_REFUSAL.lock())?;
     (refusal.at.elapsed() < REFUSAL_WARNING).then_some(refusal.error)

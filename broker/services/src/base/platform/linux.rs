@@ -28,7 +28,7 @@ pub fn avoid_pacing(socket: impl AsFd) -> io::Result<()> {
     Ok(choose("cubic").or_else(|_| choose("reno"))?)
 }
 
-/// Has a connection fail once sent bytes stay unacknowledged, or the peer's window stays closed, for this long.
+/// Makes a connection fail once sent bytes stay unacknowledged, or the peer's window stays closed, for this long.
 pub fn limit_retransmission(socket: impl AsFd, limit: Duration) -> io::Result<()> {
     Ok(sockopt::set_tcp_user_timeout(socket, u32::try_from(limit.as_millis()).unwrap_or(u32::MAX))?)
 }
@@ -42,7 +42,7 @@ pub fn is_listener(socket: impl AsFd) -> io::Result<bool> {
     Ok(sockopt::socket_acceptconn(socket)?)
 }
 
-/// Lowers the priority of the current thread. After a failure, its work is merely less polite.
+/// Lowers the priority of the current thread. A failure is ignored.
 pub fn set_thread_niceness(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, niceness);
 }

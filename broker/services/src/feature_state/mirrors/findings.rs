@@ -8,20 +8,20 @@ use highwater_protocol::mirror::Severity;
 
 use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 
-/// One thing to know. The worst sort first.
+/// A problem that a mirror reports to its operator. The most severe ones sort first.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
     pub severity: Severity,
     pub kind: FindingKind,
-    /// Which one, or nothing if it is about several.
+    /// The name of the affected resource; empty if the finding is about several.
     pub name: String,
-    /// A whole statement, which needs neither kind nor name beside it.
+    /// A complete sentence that can be shown without the kind and the name.
     pub message: String,
-    /// If it says that the thing of this name is not copied: its kind.
+    /// The kind of the named resource, if this report says that the mirror did not copy it.
     pub left_out: Option<Holding>,
 }
 
-/// What sort of thing a finding is about. Lists have this order, which is that of the names.
+/// The kind of resource that a mirror's warning is about. Lists are sorted in this order, which is alphabetical.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FindingKind {
     Acl,
@@ -91,7 +91,8 @@ pub fn concerns_topics(name: &str, topics: &[String]) -> bool {
     topics.is_empty() || topics.iter().any(|topic| topic == name)
 }
 
-/// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
+/// The problems that one sync pass of a mirror found. Keeps the first few of each severity and kind, and counts the
+/// others.
 #[derive(Default)]
 pub struct Findings(BTreeMap<(Severity, FindingKind), FindingsOfKind>);
 

@@ -1,6 +1,8 @@
-//! The last pass over the registry before a promotion. It may outlast an attempt, so the next attempt waits for the same pass.
+//! A mirror's final copy of the schema registry before a promotion. It may outlast a promotion attempt, so the next
+//! attempt waits for the same copy.
 //!
-//! It counts only while the source has got no record since it began. Then it has all schemas that the records name.
+//! It is valid only if the source has received no record since it began. Only then does it have all schemas that the
+//! records name.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,21 +12,22 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
-/// A pass that no attempt has waited for during this time belongs to a promotion that was given up.
+/// If no promotion attempt has waited for a pass over the registry for this long, the promotion counts as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(120);
 
-/// The passes between two attempts, by the id of their mirror.
+/// The passes over source registries that continue between two attempts of a promotion, by mirror id.
 #[derive(Default)]
 pub struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
 
-/// What must not change during a pass.
+/// The mirror's revision and the source's end offsets. A pass over the registry is only valid while these stay the
+/// same.
 #[derive(PartialEq, Eq)]
 pub struct Standstill {
     pub revision: u64,
     pub source_ends: Vec<i64>,
 }
 
-/// How a wait for a pass has ended.
+/// The outcome of waiting for a mirror's last copy of the schema registry.
 #[derive(PartialEq, Eq, Debug)]
 pub enum PassState {
     Done,
@@ -32,7 +35,7 @@ pub enum PassState {
     Failed(String),
 }
 
-/// Dropping it ends the pass.
+/// A running final pass over a source's registry. Dropping it cancels the pass.
 struct LastPass {
     standstill: Standstill,
     task: JoinSet<Result<(), String>>,
@@ -40,7 +43,7 @@ struct LastPass {
 }
 
 impl LastPasses {
-    /// Waits for the pass of an earlier attempt, or else runs this one.
+    /// Waits for the registry copy that an earlier promotion attempt started, or else runs the given one.
     pub async fn wait(
         &self,
         mirror_id: Uuid,

@@ -28,23 +28,23 @@ pub const REGISTRY: &str = "registry";
 /// What all mirrors of a node share.
 pub struct Mirrors {
     pub guard: Arc<Guard>,
-    /// The hosts that may get tokens for IAM.
+    /// The allowlist of hosts to which IAM tokens may be sent.
     pub iam_guard: Arc<Guard>,
     pub progress: ProgressTable,
     pub last_passes: LastPasses,
-    /// Each connection that gets records holds this, so it counts them.
+    /// A reference counter: each connection that receives mirrored records holds a clone.
     pub links: Arc<()>,
-    /// The pace of each registry, by its URLs. Passes, commands and readers of unknown schemas share it.
+    /// The rate limiter of each source registry, by its URLs. Passes, commands and readers of unknown schemas share it.
     paces: Mutex<BTreeMap<String, Arc<Pace>>>,
-    /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
+    /// The problems that each mirror's last sync passes found, by mirror id. Only the controller's leader has any.
     pub findings: Mutex<BTreeMap<Uuid, BTreeMap<MirrorPart, Vec<Finding>>>>,
-    /// What is compared of each mirror's registry.
+    /// The schema versions that are known to be equal on both sides, for each mirror's registry.
     compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
     pub lookups: Semaphore,
 }
 
-/// What is copied at its own pace, so that a slow registry does not hold up offsets.
+/// A part of a mirror's state that is copied independently, so that a slow registry does not hold up offsets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum MirrorPart {
     Topics,
@@ -57,7 +57,7 @@ pub enum MirrorPart {
 /// The id of a mirror, and the URLs of its registry.
 type RegistryKey = (Uuid, Option<String>);
 
-/// The versions that are known to be the same on both sides, so that each is read only once.
+/// The schema versions known to be equal in the source and the local registry, so that each is read only once.
 #[derive(Default)]
 pub struct Compared(pub Mutex<HashSet<VersionName>>);
 
@@ -76,7 +76,7 @@ impl Mirrors {
         }
     }
 
-    /// Returns the pace of the registry at these URLs, and forgets those that nobody needs.
+    /// Returns the rate limiter of the registry at these URLs, and drops unused ones.
     pub fn pace(&self, image: &Image, urls: &str) -> Arc<Pace> {
         let mut paces = self.paces.lock();
         let pace = paces.entry(urls.to_owned()).or_insert_with(|| Arc::new(Pace::new(MIRROR_REGISTRY_INTERVAL)));
@@ -89,7 +89,8 @@ impl Mirrors {
         pace
     }
 
-    /// Returns what is compared of a mirror's registry, and forgets that of registries that are no longer copied.
+    /// Returns the schema versions of a mirror that are known to be equal on both sides. Drops those of registries that
+    /// are no longer copied.
     pub fn compared(&self, image: &Image, mirror: &Mirror) -> Arc<Compared> {
         let key = |mirror: &Mirror| (mirror.uuid(), mirror.settings.get(REGISTRY).cloned());
         let mut all = self.compared.lock();

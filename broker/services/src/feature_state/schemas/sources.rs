@@ -8,14 +8,14 @@ use highwater_schema::limits::{NESTING, SOURCES};
 
 use super::invalid_schema;
 
-/// Returns each name once, after those that its schema references. If a name leads to several versions of a subject, the first
-/// counts, as in Java's client and in ours.
+/// Returns the schemas that these references lead to, each name once, and after the schemas that it references. If a
+/// name leads to several versions of a subject, the first counts, as in Java's client and in ours.
 pub fn collect<'a>(registry: &'a Registry, references: &'a [Reference]) -> Result<Vec<Source<'a>>, RegistryError> {
     let mut walk = Walk { registry, versions_may_differ: true, seen: HashMap::new(), sources: Vec::new() };
     walk.visit(references, 1).map(|()| walk.sources)
 }
 
-/// Returns the newest version of each name, in no order, if any name leads to several.
+/// Returns the newest version of each referenced schema name, unordered, if any name resolves to several versions.
 pub fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
     let mut by_name: HashMap<&str, (i32, &str)> = HashMap::new();
     let mut seen = HashSet::new();

@@ -21,12 +21,12 @@ use crate::config::AuditSettings;
 use crate::events::inheriting;
 use crate::security::limits::{AUDIT_EVENTS, AUDIT_LINE_BYTES, AUDIT_LINES};
 
-/// Equal events within this time share a line.
+/// Identical audit events within this time are merged into one line with a count.
 const COUNTING: Duration = Duration::from_secs(60);
-/// How often lines with a count are looked for.
+/// How often the audit log checks for merged events whose line is due.
 const ROUND: Duration = Duration::from_secs(1);
 
-/// Takes events, and writes them on a thread of its own.
+/// The audit log: queues events, and writes them on its own thread.
 pub struct Audit {
     pub settings: AuditSettings,
     events: Mutex<AuditQueue>,
@@ -37,7 +37,7 @@ pub struct Audit {
 struct AuditLine {
     time: Timestamp,
     event: AuditEvent,
-    /// How many equal events it stands for.
+    /// How many equal events the line stands for.
     count: u64,
 }
 
@@ -47,7 +47,7 @@ struct AuditQueue {
     queue: Vec<AuditLine>,
     /// Events that were written less than a minute ago, and how often each has come again.
     recent: HashMap<AuditEvent, Repeated>,
-    /// Events that found no room.
+    /// The number of events that were dropped because the queue was full.
     lost: u64,
     is_stopping: bool,
 }

@@ -21,11 +21,11 @@ use crate::base::clocks::Clocks;
 use crate::config::{KafkaListener, TokenSettings};
 use crate::security::limits::{KEY_INTERVAL, TOKEN_TIME};
 
-/// What a good token says.
+/// The user and the remaining lifetime of a valid token.
 #[derive(PartialEq, Eq, Debug)]
 pub struct Token {
     pub user: String,
-    /// How long it is still good.
+    /// How long the token is still valid.
     pub lifetime: Duration,
 }
 
@@ -66,7 +66,8 @@ impl TokenChecker {
 }
 
 impl TokenSettings {
-    /// While clocks disagree, a token expires by the latest one, but does not begin earlier because of it.
+    /// Checks the claims at the current time. While the nodes' clocks disagree, the latest one decides about expiry,
+    /// but does not make a token valid earlier.
     fn check_now(&self, claims: &Claims, clocks: &Clocks) -> Result<Token, String> {
         let clock = clocks.read();
         if clock.dispute_ms > 0 {
@@ -120,7 +121,7 @@ impl TokenSettings {
     }
 }
 
-/// Returns a claim that counts seconds since 1970.
+/// Returns a token claim that is a time in seconds since 1970, such as `exp`.
 fn time_claim(claims: &Claims, claim: &str) -> Result<f64, String> {
     let time = claims.get(claim).and_then(Value::as_f64);
     time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
@@ -177,7 +178,7 @@ mod tests {
             RsaPublicKeyComponents::<Vec<u8>>::from(self.rsa.public()).n
         }
 
-        /// Its keys, among others that a broker has no use for.
+        /// Returns the provider's key set, which includes keys that a broker has no use for.
         fn keys(&self) -> Value {
             let public = RsaPublicKeyComponents::<Vec<u8>>::from(self.rsa.public());
             let (n, e) = (encoded([&[0], &public.n[..]].concat()), encoded(public.e));

@@ -15,10 +15,10 @@ use crate::{Policy, Problem, Role, SchemaError, Steps, limits};
 
 type Problems = Result<Vec<Problem>, SchemaError>;
 
-/// Which exceptions hold.
+/// Which incompatible changes a comparison tolerates.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Mode {
-    /// None. For conditions, where accepting more can mean rejecting more.
+    /// Tolerates nothing. This is for conditions, where accepting more can mean rejecting more.
     Exact,
     /// A property with a default may become required.
     Strict,
@@ -39,7 +39,7 @@ struct Comparison<'a, 's> {
     words: Words,
     steps: &'s mut Steps,
     same: Same<'a>,
-    /// A claim has no problems while it is being proved, which ends the recursion of types.
+    /// The problems found for each claim. A claim has none while it is being proved, which ends the recursion of types.
     verdicts: HashMap<Claim<'a>, Vec<Problem>>,
     /// The claims that hold so far, oldest first. Each may rest on earlier ones that are still being proved.
     assumed: Vec<Claim<'a>>,
@@ -154,7 +154,8 @@ impl<'a> Comparison<'a, '_> {
         if problems.is_empty() { Ok(problems) } else { self.each_branch_of_writer(writer, reader, mode, problems) }
     }
 
-    /// Tries the writer's values one by one, if it lists them.
+    /// Checks compatibility by validating each of the writer's values against the reader, if the writer enumerates
+    /// them.
     fn each_value(&mut self, writer: &Writer<'a>, reader: Subschema<'a>) -> Result<Option<Vec<Problem>>, SchemaError> {
         let Some(values) = writer.values(self.steps)? else { return Ok(None) };
         let mut problems = Vec::new();
@@ -186,7 +187,7 @@ impl<'a> Comparison<'a, '_> {
         }
     }
 
-    /// Whether a rule of the reader follows from the rules of the writer.
+    /// Whether a constraint of the reader's schema is implied by the constraints of the writer's schema.
     fn follows(
         &mut self,
         writer: &Writer<'a>,
@@ -265,7 +266,7 @@ fn follows_without_schemas(writer: &Writer<'_>, kind: &Kind) -> bool {
     }
 }
 
-/// Both limits are on the same side.
+/// Whether the writer's limit `own` implies the reader's `limit`. Both are lower limits, or both upper ones.
 fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
     if limit.allows(&own.number) {
         return true;
@@ -280,7 +281,7 @@ fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
     order(&own.number, &limit.number).is_eq() || next.is_some_and(|next| limit.allows(&next.into()))
 }
 
-/// The writer's counterpart of a rule of the reader.
+/// Finds the constraint in the writer's schema that is of the same kind as one in the reader's.
 fn similar<'a>(writer: &Writer<'a>, kind: &Kind) -> Option<&'a Kind> {
     writer.rules().map(|(_, rule)| &rule.kind).find(|own| match (own, kind) {
         (Kind::Limit(own), Kind::Limit(limit)) => own.types == limit.types && own.is_upper() == limit.is_upper(),

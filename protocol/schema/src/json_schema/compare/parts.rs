@@ -32,7 +32,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(problems)
     }
 
-    /// `rule` is the reader's `properties` with its siblings, or its `unevaluatedProperties`.
+    /// Checks the writer's properties against `rule`: the reader's `properties` with its siblings, or its
+    /// `unevaluatedProperties`.
     pub(super) fn properties(
         &mut self,
         writer: &Writer<'a>,
@@ -66,7 +67,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(problems)
     }
 
-    /// Divides all possible properties into parts, and says of each whether both writer and rule have it by name or pattern.
+    /// Divides all possible properties into classes, and says of each whether both the writer's schema and the rule
+    /// list it by name or pattern.
     fn property_parts(
         &mut self,
         writer: &Writer<'a>,
@@ -92,7 +94,7 @@ impl<'a> Comparison<'a, '_> {
         Ok(names.chain(patterns).chain([(Part::Unnamed(None), false)]).collect())
     }
 
-    /// The schemas of the reader's rule that may apply to a part.
+    /// Returns the subschemas of a constraint in the reader's schema that may apply to a property.
     fn schemas_for_property(
         &mut self,
         writer: &Writer<'a>,
@@ -128,7 +130,7 @@ impl<'a> Comparison<'a, '_> {
         Ok(schemas)
     }
 
-    /// Whether a keyword that the reader always applies evaluates the part.
+    /// Whether a property or item is evaluated by a keyword that the reader's schema always applies.
     fn is_evaluated(&mut self, reader: Subschema<'a>, part: Part<'_>) -> Result<bool, SchemaError> {
         for (_, rule) in Writer::any(Types::ALL).and(&[reader], self.steps)?.rules() {
             if part.schemas_in(rule, self.steps)?.is_some_and(|schemas| !schemas.is_empty()) {
@@ -138,7 +140,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(false)
     }
 
-    /// `rule` is the reader's `items` with its siblings, or its `unevaluatedItems`.
+    /// Checks the writer's array items against `rule`: the reader's `items` with its siblings, or its
+    /// `unevaluatedItems`.
     pub(super) fn items(&mut self, writer: &Writer<'a>, reader: Subschema<'a>, rule: &'a Rule, mode: Mode) -> Problems {
         let both = writer.and(&[reader], self.steps)?;
         let tuples = both.rules().filter(|(_, rule)| rule.kind == Kind::Items);
@@ -198,7 +201,7 @@ fn has_default(schemas: &Writer<'_>, name: &str) -> bool {
     schemas.rules().any(|(schema, rule)| rule.property(name).is_some_and(|id| schema.has_default_at(id)))
 }
 
-/// All that may apply to a property if a pattern of the rule cannot be matched.
+/// Returns all schemas of a rule that may apply to a property, for when one of its patterns cannot be matched.
 fn unknown_match(rule: &Rule, part: Part<'_>) -> Vec<Id> {
     let named = if let Part::Property(name) = part { rule.property(name) } else { None };
     rule.patterns().map(|(_, id)| id).chain([named.unwrap_or(rule.rest())]).collect()

@@ -7,7 +7,8 @@ use crate::json_schema::writer::Writer;
 use crate::{Problem, SchemaError};
 
 impl<'a> Comparison<'a, '_> {
-    /// Tries again for each branch of a union of the writer, or returns `problems` if it has none.
+    /// Repeats the compatibility check for each branch of a union in the writer's schema. Returns `problems` if there
+    /// is no union.
     pub(super) fn each_branch_of_writer(
         &mut self,
         writer: &Writer<'a>,
@@ -27,7 +28,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(Vec::new())
     }
 
-    /// A union of the reader. Each of the writer's types may take another branch.
+    /// Checks the writer against an `anyOf` or `oneOf` of the reader. Each of the writer's types may take another
+    /// branch.
     pub(super) fn union(&mut self, writer: &Writer<'a>, reader: Subschema<'a>, rule: &'a Rule, mode: Mode) -> Problems {
         if self.has_same_union(writer, reader, rule)? {
             return Ok(Vec::new());

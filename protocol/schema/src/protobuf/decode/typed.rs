@@ -60,7 +60,7 @@ impl<'a> ProtobufDatums<'a> {
         Ok(datum)
     }
 
-    /// Reads a message that has no other form than its JSON.
+    /// Reads a Protobuf message that is represented only by its JSON form.
     fn as_json(&mut self, message: &MessageType, parts: &[Entry<'_>]) -> Result<Datum<'a>, Fault> {
         let mut json = Vec::new();
         let mut decoder = ProtobufDecoder {
@@ -136,7 +136,7 @@ impl<'a> ProtobufDatums<'a> {
         Ok(Datum::Map(pairs))
     }
 
-    /// Empty bytes stand for the default of any type.
+    /// Reads one value of a field. Empty bytes stand for the default of any type.
     fn value(&mut self, field: &FieldType, value: Wire<'a>) -> Result<Datum<'a>, Fault> {
         self.budget.add(0)?;
         let bits = bits(value);

@@ -13,7 +13,8 @@ use crate::api::request::RequestContext;
 
 /// First version in which a consumer names its rack, and may be sent to a follower.
 const KNOWS_RACKS: i16 = 11;
-/// First version whose clients all skip markers. kafka-go uses version 10, and kafka-python 2.0 version 4.
+/// First Fetch version whose clients all skip control batches. kafka-go uses version 10, and kafka-python 2.0 version
+/// 4.
 const SKIPS_MARKERS: i16 = 11;
 
 pub(super) struct FetchOptions {
@@ -27,7 +28,7 @@ pub(super) struct FetchOptions {
     pub(super) is_follower: bool,
     /// The consumer's rack, if it may read from followers. Empty if it names none.
     pub(super) rack: Option<String>,
-    /// What leads the client past offsets without records.
+    /// The kind of batch that leads this client past offsets whose records compaction has removed.
     pub(super) cover: Cover,
     pub(super) has_session: bool,
 }
@@ -57,7 +58,8 @@ impl FetchOptions {
         }
     }
 
-    /// See [`read::fetched::Basis::is_plain`].
+    /// Whether the request names no rack, and does not claim to be from a follower; see
+    /// [`read::fetched::Basis::is_plain`].
     pub(super) fn is_plain(&self) -> bool {
         !self.is_follower && self.rack.as_deref().is_none_or(str::is_empty)
     }
