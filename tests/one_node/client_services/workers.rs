@@ -238,6 +238,26 @@ async fn a_hot_key_holds_back_only_its_partition() {
     }
 }
 
+/// A worker passed the records that retention had deleted, and only its log said so.
+#[tokio::test]
+async fn a_group_worker_handles_the_rest_and_fails_after_deleted_records() {
+    let fixture = TopicWithGroup::new().await;
+    fixture.write([fixture.record()]).await;
+    let mut worker = Worker::of_group(fixture.member(), 1);
+    let first = worker.calls([0]).await;
+    worker.stop_during(first).await;
+    fixture.write(vec![fixture.record(); 3]).await;
+    fixture.client.admin().delete_records(&fixture.name, &[(0, 3)]).await.expect("trims");
+
+    let mut worker = Worker::of_group(fixture.member(), 1);
+    let [rest] = worker.calls([3]).await;
+    rest.end(Ok(()));
+    drop(worker.stop);
+    let error = in_time(worker.ended).await.expect("does not panic").expect_err("has missed records");
+    assert!(error.to_string().contains("offset 1 does not exist; continuing at 3"), "{error}");
+    assert_eq!(committed(&fixture).await, Some(4));
+}
+
 /// A worker that got the partition of a hung call again handled no record of any partition, and logged nothing.
 #[tokio::test]
 async fn a_hung_call_holds_back_only_its_partition_after_a_rebalance() {

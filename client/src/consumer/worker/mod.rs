@@ -20,6 +20,7 @@ use self::backlog::{Backlog, Job};
 use self::handover::{Direction, Handover, HandoverListener};
 use self::intake::Intake;
 use super::{Consumer, ConsumerBuilder};
+use crate::ErrorCode;
 use crate::error::{Error, Kind, Result};
 use crate::fetched::partitions::ConsumerEvent;
 use crate::group::offsets::Offsets;
@@ -99,6 +100,7 @@ impl ConsumerBuilder {
             commit: JoinSet::new(),
             is_stopping: false,
             failure: None,
+            gap: None,
         };
         worker.run(handovers, pin!(stop)).await
     }
@@ -140,6 +142,9 @@ struct Worker {
     commit: JoinSet<Result<()>>,
     is_stopping: bool,
     failure: Option<Error>,
+    /// The first error which says that the log has lost the worker's position. The worker continues, and returns it at
+    /// its end.
+    gap: Option<Error>,
 }
 
 impl Worker {
@@ -190,7 +195,8 @@ impl Worker {
             committed.and(left)
         };
         let closed = self.supervisor.close(closing).await;
-        self.failure.map_or(closed, Err)
+        self.failure.map_or(closed, Err)?;
+        self.gap.map_or(Ok(()), Err)
     }
 
     fn tick(&mut self) {
@@ -210,7 +216,10 @@ impl Worker {
                 self.fill_backlog(slot);
             }
             ConsumerEvent::Failed(error) if !ends_worker(&error) => {
-                tracing::warn!(%error, "a worker continues after an error")
+                tracing::warn!(%error, "a worker continues after an error");
+                if error.code() == Some(ErrorCode::OffsetOutOfRange) {
+                    self.gap.get_or_insert(error);
+                }
             }
             ConsumerEvent::Failed(error) | ConsumerEvent::Ended(error) => self.fail(error),
         }
