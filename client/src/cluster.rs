@@ -144,10 +144,6 @@ pub struct BrokerCheck {
     pub error: Option<Error>,
 }
 
-/// The old name of [`BrokerCheck`].
-#[deprecated(note = "use `BrokerCheck`")]
-pub type Reached = BrokerCheck;
-
 /// A connection to a cluster. Clones share it.
 #[derive(Clone, Debug)]
 pub struct Client {

@@ -57,8 +57,6 @@ mod typed;
 #[doc(hidden)]
 pub use blocking::BlockingStream;
 pub use bootstrap::bootstrap_addresses;
-#[allow(deprecated, reason = "programs written for earlier versions use this name")]
-pub use cluster::Reached;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
 pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
 #[doc(hidden)]

@@ -39,7 +39,7 @@ fn take_over(broker: &TestNode, from: &str) -> serde_json::Value {
         let mut clusters = listing["clusters"].as_array().expect("a list").iter();
         clusters.any(|cluster| cluster["cluster_id"] == from && cluster["state"] == "stopped")
     });
-    object(broker, "restore --take-over --yes")
+    object(broker, "backup take-over --yes")
 }
 
 #[test]
@@ -81,8 +81,8 @@ fn an_earlier_time_undoes_a_trim_but_no_revocation() {
     run(&new, "cluster dismiss", "");
     assert!(!warnings(&new).contains("User:ann"));
 
-    run(&old, &format!("restore --unpin {} --yes", id_of(&new)), "");
-    run(&old, "restore --delete-backups orders --before 0s --yes", "");
+    run(&old, &format!("backup unpin {} --yes", id_of(&new)), "");
+    run(&old, "backup delete orders --before 0s --yes", "");
     fails(&old, NOT_FOUND, &format!("restore --topic orders --as again --at {before} --yes"), "has no backup");
     run(&old, "restore --topic orders --as newest --yes", "");
     assert_eq!(records(&old, "newest"), "2:c,");
@@ -109,14 +109,14 @@ fn a_take_over_keeps_a_newer_backup_until_it_is_deleted_by_name() {
     wait_for_manifests(&bucket, &idle, 0);
     wait_for_manifests(&bucket, &orders, 1);
     wait_for_warning(&new, "records of 2 topics");
-    let erasure = object(&new, "restore --delete-backups orders --before 0s --dry-run");
+    let erasure = object(&new, "backup delete orders --before 0s --dry-run");
     assert_eq!(subjects(&erasure, "histories"), json!([format!("history 0 of cluster {id}")]));
     let third = bucket.cluster(&[]);
     run(&third, &format!("restore {id} --history 0 --yes"), "");
     assert_eq!(["orders", "idle", "later"].map(|topic| records(&third, topic)), ["0:a,1:b,", "0:i,", "0:l,"]);
 
-    run(&new, &format!("restore --unpin {} --yes", id_of(&third)), "");
-    run(&new, &format!("restore {id} --delete-history 0 --yes"), "");
+    run(&new, &format!("backup unpin {} --yes", id_of(&third)), "");
+    run(&new, &format!("backup delete --cluster {id} --history 0 --yes"), "");
     assert_eq!(warnings(&new), "[]");
     wait::until("its objects go", DEADLINE, || bucket.files(&orders).is_empty() && bucket.files(&later).is_empty());
 }
@@ -157,7 +157,7 @@ fn a_second_take_over_deletes_nothing_that_the_first_successor_needs() {
         run(successor, &format!("restore {id} --yes"), "");
     }
     let first_id = id_of(&first);
-    run(&first, "restore --take-over --yes", "");
+    run(&first, "backup take-over --yes", "");
     wait_for_backup(&first);
     run(&first, "cluster config --set remote.backup.ms=-1", "");
 
@@ -181,11 +181,11 @@ fn a_take_over_that_is_undone_waits_for_the_successor_and_pins_its_records() {
     let mut new = bucket.cluster(&[]);
     let new_id = id_of(&new);
     run(&new, &format!("restore {id} --yes"), "");
-    run(&new, "restore --take-over --yes", "");
+    run(&new, "backup take-over --yes", "");
 
     let old = bucket.cluster_in(old.dir, &[]);
     wait_for_backup(&new);
-    fails(&old, ERROR, "restore --take-over --yes", "may be running");
+    fails(&old, ERROR, "backup take-over --yes", "may be running");
     new.process.kill();
     take_over(&old, &new_id);
     wait_for_warning(&old, &format!("backup unpin {new_id}"));
@@ -207,7 +207,7 @@ fn a_cluster_that_is_lost_before_its_first_backup_comes_back_as_it_was_restored(
 
     let second = bucket.cluster(SHORT_DELAY);
     run(&second, &format!("restore {id} --yes"), "");
-    run(&second, "restore --take-over --yes", "");
+    run(&second, "backup take-over --yes", "");
     wait::until("the replaced backup goes", DEADLINE, || bucket.files(&other).is_empty());
 
     let third = bucket.cluster(&[]);
@@ -256,7 +256,7 @@ fn a_copy_of_the_directory_keeps_the_topics_and_schemas_that_it_lacks() {
 
     let copy = bucket.cluster_in(dir, &[]);
     let registry = Caller::new(copy.process.http());
-    run(&copy, "restore --take-over --yes", "");
+    run(&copy, "backup take-over --yes", "");
     wait_for_warning(&copy, "records of 1 topic (refunds)");
     assert!(registry.register("people-value", &order("age")).0 > 1_000_000);
     run(&copy, "restore --topic refunds --as refunds --history 0 --yes", "");

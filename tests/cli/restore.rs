@@ -226,7 +226,7 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
     assert_eq!(run(&new, "consume plain --group readers -e -f %v,", "").text(), "", "a second run moves no group");
 
     // The restored cluster is lost in its turn.
-    run(&new, "restore --take-over --yes", "");
+    run(&new, "backup take-over --yes", "");
     wait_for_backup(&new);
     let third = bucket.cluster(&[]);
     fails(&third, ERROR, &format!("restore {id} --yes"), &format!("run `highwater restore {}`", id_of(&new)));
@@ -274,7 +274,7 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     wait::until("the rehearsal has emptied its own folder", DEADLINE, || bucket.files(&folder).is_empty());
     assert_eq!(records(&live, "doomed"), "0:one,");
     wait_for_backup(&live);
-    fails(&rehearsal, ERROR, "restore --take-over --yes", &format!("cluster {id} is running"));
+    fails(&rehearsal, ERROR, "backup take-over --yes", &format!("cluster {id} is running"));
 
     run(&rehearsal, "subscription alter chat --new-secret", "");
     fails(&rehearsal, ERROR, "subscription resume chat", "lacks secret_url:");

@@ -110,7 +110,7 @@ fn three_nodes_with_100_partitions_are_restored() {
     cluster.start_missing();
     cluster.wait_until_healthy(WITHIN);
     cluster.try_operate(&["restore", &id, "--yes"]).expect("restores");
-    cluster.try_operate(&["restore", "--take-over", "--yes"]).expect("takes over");
+    cluster.try_operate(&["backup", "take-over", "--yes"]).expect("takes over");
     let took = lost.elapsed();
     check_groups(&cluster, 25);
     cluster.wait_until_healthy(WITHIN);
@@ -237,10 +237,10 @@ fn a_folder_that_is_not_mounted_is_not_taken_for_a_bucket_without_backups() {
 fn a_take_over_keeps_the_topics_of_a_cancelled_restore() {
     let bucket = tempfile::tempdir().expect("a directory");
     let (cluster, _) = interrupt_restore(bucket.path());
-    cluster.operate(&["restore", "--cancel", "--yes"]);
+    cluster.operate(&["backup", "cancel-restore", "--yes"]);
 
     let topics = cluster.operate(&["topic", "list"]);
-    let report = cluster.operate(&["restore", "--take-over", "--dry-run", "--json"]);
+    let report = cluster.operate(&["backup", "take-over", "--dry-run", "--json"]);
     let report: Value = serde_json::from_str(&report).expect("JSON");
     let mut warnings = report["warnings"].as_array().expect("a list").iter();
     let kept = warnings.find(|warning| warning["kind"] == "newer_backup").map(Value::to_string).unwrap_or_default();

@@ -97,12 +97,6 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & i32::MAX).checked_rem(partitions).unwrap_or(0)
 }
 
-/// The old name of [`partition_for_key`].
-#[deprecated(note = "use `partition_for_key`")]
-pub fn of_key(key: &[u8], partitions: i32) -> i32 {
-    partition_for_key(key, partitions)
-}
-
 fn fnv1a(bytes: &[u8]) -> i32 {
     const BASIS: u32 = 0x811c_9dc5;
     const PRIME: u32 = 0x0100_0193;

@@ -65,5 +65,5 @@ pub(super) fn restore(sites: &mut Sites, at_ms: u128) {
 /// Loses the active cluster, and lets the restored one take over.
 pub(super) fn take_over(sites: &mut Sites) {
     sites.active.cluster.kill(&Vec::from_iter(0..NODES));
-    sites.restored.operate("restore --take-over --yes");
+    sites.restored.operate("backup take-over --yes");
 }

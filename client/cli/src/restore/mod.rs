@@ -22,7 +22,6 @@ const EXAMPLES: &str = "Examples:
   highwater restore CLUSTER_ID
   # List the clusters and the deleted topics
   highwater backup list";
-const OLDER: &str = "Older flags";
 /// A time may be this far ahead, because clocks differ.
 const CLOCK_SKEW_MS: i64 = 60_000;
 /// Earlier times, before 2001, are numbers that were meant as something else.
@@ -31,9 +30,7 @@ const EARLIEST_MS: i64 = 1_000_000_000_000;
 /// Arguments of `restore`.
 #[derive(clap::Args, Clone, Debug)]
 #[command(after_help = EXAMPLES)]
-#[command(group = clap::ArgGroup::new("change").args(["source", "old", "take_over", "cancel", "delete_history", "unpin", "delete_backups"]).multiple(true))]
 #[command(group = clap::ArgGroup::new("restored").args(["source", "old"]).multiple(true))]
-#[command(group = clap::ArgGroup::new("other").args(["take_over", "cancel", "delete_history", "unpin", "delete_backups"]).conflicts_with_all(["old", "new", "at", "history"]))]
 pub struct RestoreArguments {
     #[command(flatten)]
     connect: Connect,
@@ -55,39 +52,14 @@ pub struct RestoreArguments {
     /// Restore the topic without its schemas, even if their ids mean other schemas here.
     #[arg(long, requires = "old")]
     no_schemas: bool,
-    /// Do the same as `backup take-over`.
-    #[arg(long, conflicts_with = "source")]
-    #[arg(help_heading = OLDER)]
-    take_over: bool,
-    /// Do the same as `backup cancel-restore`.
-    #[arg(long, conflicts_with = "source")]
-    #[arg(help_heading = OLDER)]
-    cancel: bool,
-    /// Do the same as `backup delete --history`.
-    #[arg(long, value_name = "N", value_parser = units::number::<u32>(0))]
-    #[arg(help_heading = OLDER)]
-    delete_history: Option<u32>,
-    /// Do the same as `backup unpin`.
-    #[arg(long, value_name = "ID", conflicts_with = "source")]
-    #[arg(help_heading = OLDER)]
-    unpin: Option<String>,
-    /// Do the same as `backup delete`.
-    #[arg(long, value_name = "TOPIC", conflicts_with = "source", requires = "before")]
-    #[arg(help_heading = OLDER)]
-    delete_backups: Option<String>,
-    /// Do the same as `backup delete --before`.
-    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true, requires = "delete_backups")]
-    #[arg(conflicts_with_all = ["restored", "take_over", "cancel", "delete_history", "unpin"])]
-    #[arg(help_heading = OLDER)]
-    before: Option<i64>,
     /// Print what would come back and what would be missing, and change nothing.
-    #[arg(long, requires = "change")]
+    #[arg(long, requires = "restored")]
     dry_run: bool,
     /// Return once the restore has begun, without waiting for the records.
-    #[arg(long, requires = "change")]
+    #[arg(long, requires = "restored")]
     no_wait: bool,
     /// Skip the confirmation prompt.
-    #[arg(short, long, requires = "change")]
+    #[arg(short, long, requires = "restored")]
     yes: bool,
     /// Print JSON, as one object.
     #[arg(long)]
@@ -113,27 +85,12 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
 
 impl RestoreArguments {
     fn restore(&self) -> Option<Restore> {
-        if let Some(history) = self.delete_history {
-            return Some(Restore::DeleteHistory { cluster: self.source.clone(), history });
-        }
-        if let Some(cluster) = &self.unpin {
-            return Some(Restore::Unpin(cluster.clone()));
-        }
-        if let Some((topic, before_ms)) = self.delete_backups.as_ref().zip(self.before) {
-            return Some(Restore::DeleteBackups { topic: topic.trim().to_owned(), before_ms });
-        }
         if let Some(old) = &self.old {
             return Some(Restore::Topic {
                 cluster: self.source.clone(),
                 topic: old.trim().to_owned(),
                 new_name: self.new.as_deref().unwrap_or_default().trim().to_owned(),
             });
-        }
-        if self.take_over {
-            return Some(Restore::TakeOver);
-        }
-        if self.cancel {
-            return Some(Restore::Cancel);
         }
         self.source.clone().map(Restore::Cluster)
     }
