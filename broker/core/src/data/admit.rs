@@ -7,7 +7,7 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, 
 
 use super::limits::{CROWDED_EXPIRATION_MS, MAX_PRODUCERS};
 use super::producers::SequenceCheck;
-use super::{Acks, BadRecord, BatchTransaction, DataMachine, RETRY_WINDOW_MS, Reply};
+use super::{Acks, BatchTransaction, DataMachine, Objection, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::memory::MemoryRoom;
 use crate::producer::ProducerIdAndEpoch;
@@ -20,7 +20,7 @@ pub(super) struct ProducedBatch {
     pub(super) header: BatchHeader,
     pub(super) acks: Acks,
     pub(super) bad_timestamps: Vec<i32>,
-    pub(super) bad_schema: Option<Box<BadRecord>>,
+    pub(super) bad_schema: Option<Box<Objection>>,
     pub(super) has_dead_letters: bool,
     pub(super) transaction: Option<BatchTransaction>,
 }
@@ -133,11 +133,12 @@ impl DataMachine {
             let message = format!("the timestamp of record {first} is outside the topic's limits");
             return reject(at_once, Rejection::new(ErrorCode::InvalidTimestamp, message), bad_timestamps);
         }
-        if let Some(BadRecord { code, message, position }) = bad_schema.map(|bad| *bad) {
-            if code == ErrorCode::NotEnoughReplicas {
+        if let Some(cause) = bad_schema {
+            if cause.is_temporary() {
                 self.rejected_at = Some(at.now);
             }
-            return reject(at_once, Rejection::new(code, message), position.into_iter().collect());
+            let (rejection, position) = cause.into_rejection();
+            return reject(at_once, rejection, position.into_iter().collect());
         }
 
         // Removing another producer now would let a retry of that one be written twice, so the new one has to wait.

@@ -5,6 +5,7 @@
 //! The leader also runs the [queues](crate::queue) of the partition, as soft state.
 
 mod admit;
+mod causes;
 mod command;
 mod copies;
 mod expiry;
@@ -16,6 +17,7 @@ mod queues;
 mod tiering;
 mod time_marks;
 mod transactional;
+mod typed;
 
 use std::sync::Arc;
 
@@ -27,6 +29,7 @@ use highwater_protocol::records::marker::TransactionMarker;
 use prost::Message;
 
 use self::admit::ProducedBatch;
+pub use self::causes::{Objection, Shortage};
 use self::command::{Command, Snapshot};
 pub use self::copies::Copies;
 use self::limits::EXPIRY_CHECK_MS;
@@ -36,6 +39,7 @@ use self::producers::Producers;
 use self::queues::Queues;
 pub use self::tiering::TieringRequest;
 use self::time_marks::TimeMarks;
+pub use self::typed::{Appended, BatchRejection};
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
 use crate::effect::{VerificationId, WriteMarker};
@@ -44,8 +48,10 @@ use crate::manifest::Manifest;
 use crate::memory::StateKind;
 use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 use crate::queue::{QueueError, QueueReply, QueueRequest};
+use crate::rejection::Rejection;
 use crate::txn::partition::Transactions;
 use crate::txn::verification::Verifications;
+use crate::typed_request::declare_replies;
 use crate::view::View;
 
 /// How long to wait for a temporarily rejected batch to come again. The previous leader may have been stopped or
@@ -72,17 +78,6 @@ pub struct BatchTransaction {
     pub timeout_ms: u64,
 }
 
-/// Why a batch is rejected, unless it is in the log already.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BadRecord {
-    /// NOT_ENOUGH_REPLICAS if the producer should send the batch again.
-    pub code: ErrorCode,
-    /// The reason.
-    pub message: String,
-    /// The position of the record in its batch.
-    pub position: Option<i32>,
-}
-
 /// A request to the leader of a partition.
 pub enum Request {
     /// Append a batch whose structure and CRC were checked.
@@ -95,8 +90,8 @@ pub enum Request {
         acks: Acks,
         /// The first records whose timestamps violate the topic's settings.
         bad_timestamps: Vec<i32>,
-        /// The first record that fails the topic's validation of schemas.
-        bad_schema: Option<Box<BadRecord>>,
+        /// A reason to reject the batch, unless it is already in the log.
+        bad_schema: Option<Box<Objection>>,
         /// Whether it has dead letters of a node. Their records were accepted once, so the topic's size limit does not apply.
         has_dead_letters: bool,
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
@@ -115,8 +110,8 @@ pub enum Request {
     WriteMarker(WriteMarker),
     /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
     AbortHanging(OpenTransaction),
-    /// Reject a batch, because the disk or the memory is full. The text says so.
-    ProduceOnFullDisk(String),
+    /// Reject a batch for which a node lacks disk space or memory, and expect its producer to send it again.
+    RejectBatch(Shortage),
     /// Delete all records below an offset (DeleteRecords).
     DeleteRecords {
         /// The first offset to keep; -1 is the high watermark.
@@ -141,43 +136,46 @@ pub enum Request {
     Mirror(LeaderEpoch, MirrorRequest),
 }
 
-/// The answer to a request.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Reply {
-    /// The batch is in the log.
-    Appended {
-        /// Offset of the first record.
-        base_offset: Offset,
-        /// The broker's timestamp, or -1 if the producer's were kept.
-        log_append_time: Timestamp,
-        /// The log start.
-        log_start: Offset,
-    },
-    /// The request was rejected.
-    Rejected {
-        /// Kafka's error code.
-        code: ErrorCode,
-        /// The error message.
-        message: String,
-        /// The records that caused it, if it was not the whole batch.
-        records: Vec<i32>,
-    },
-    /// The new log start.
-    LogStart(Offset),
-    /// The idempotent producers.
-    Producers(Vec<Producer>),
-    /// The partition uses the new settings.
-    ConfigUpdated,
-    /// The coordinator's answer, or a job's request, was noted.
-    Noted,
-    /// The transaction has ended here.
-    MarkerWritten,
-    /// The answer of a queue.
-    Queue(QueueReply),
-    /// The committed manifest.
-    Manifest(Arc<Manifest>),
-    /// How far the partition is mirrored.
-    Position(Box<Position>),
+declare_replies! {
+    /// The answer to a request.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub enum Reply {
+        /// The batch is in the log.
+        Appended {
+            /// Offset of the first record.
+            base_offset: Offset,
+            /// The broker's timestamp, or -1 if the producer's were kept.
+            log_append_time: Timestamp,
+            /// The log start.
+            log_start: Offset,
+        },
+        /// The request was rejected.
+        Rejected {
+            /// Kafka's error code.
+            code: ErrorCode,
+            /// The error message.
+            message: String,
+            /// The positions of the records that caused it, if it was not the whole batch. Several records are listed only
+            /// for their timestamps.
+            records: Vec<i32>,
+        },
+        /// The new log start.
+        LogStart(Offset),
+        /// The idempotent producers.
+        Producers(Vec<Producer>),
+        /// The partition uses the new settings.
+        ConfigUpdated,
+        /// The coordinator's answer, or a job's request, was noted.
+        Noted,
+        /// The transaction has ended here.
+        MarkerWritten,
+        /// The answer of a queue.
+        Queue(QueueReply),
+        /// The committed manifest.
+        Manifest(Arc<Manifest>),
+        /// How far the partition is mirrored.
+        Position(Box<Position>),
+    }
 }
 
 /// The machine.
@@ -256,9 +254,10 @@ impl Machine for DataMachine {
                     out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Noted));
                 }
             }
-            Request::ProduceOnFullDisk(message) => {
+            Request::RejectBatch(shortage) => {
                 self.rejected_at = Some(at.now);
-                let reply = Reply::Rejected { code: ErrorCode::KafkaStorageError, message, records: Vec::new() };
+                let Rejection { code, message } = shortage.into_rejection();
+                let reply = Reply::Rejected { code, message, records: Vec::new() };
                 out.replies.push((token, Until::Appended(Wait::LastFolded), reply));
             }
             Request::DeleteRecords { before, high_watermark } => {

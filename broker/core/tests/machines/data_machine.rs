@@ -9,7 +9,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_core::cluster::Cluster;
 use highwater_core::config::describe::BrokerSettings;
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
+use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request, Shortage};
 use highwater_core::effect::{Effect, VerificationId, Verify, WriteMarker};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use highwater_core::memory::MemoryRoom;
@@ -254,7 +254,7 @@ impl Script for TestPartition {
                     transaction,
                 })
             }
-            "produce-on-full-disk" => self.decide(Request::ProduceOnFullDisk("no room".to_owned())),
+            "produce-on-full-disk" => self.decide(Request::RejectBatch(Shortage::Disk("no room".to_owned()))),
             "delete-records" => {
                 let high_watermark = Offset(number("high-watermark", self.machine.view().high_watermark.0));
                 self.decide(Request::DeleteRecords { before: Offset(number("before", 0)), high_watermark })

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::data::{BadRecord, DataMachine};
+use highwater_core::data::{DataMachine, Objection};
 use highwater_core::queue::MAX_HEADERS;
 use highwater_node::{DiskReservation, Replica};
-use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::record::records;
 use highwater_services::prefix_limits::{DiskClaim, NoDisk};
@@ -21,7 +20,7 @@ pub(super) async fn reserve(
     header: BatchHeader,
     batch: &[u8],
     deadline: Instant,
-) -> Result<Vec<DiskReservation>, BadRecord> {
+) -> Result<Vec<DiskReservation>, Objection> {
     let config = replica.config();
     let mut claim = DiskClaim::new(&shell.image(), replica.key(), &config, batch.len());
     if let Some(reservations) = claim.reserve_at_once(shell) {
@@ -38,13 +37,9 @@ pub(super) async fn reserve(
     };
     claim.reserve(shell, deadline).await.map_err(|refusal| match refusal {
         NoDisk::FreeSpace(reason) => {
-            let message = format!("{reason}: {advice}, delete topics, or ask an administrator for more");
-            BadRecord { code: ErrorCode::PolicyViolation, message, position: None }
+            Objection::PrefixFull(format!("{reason}: {advice}, delete topics, or ask an administrator for more"))
         }
-        // Clients retry after this code, and know that the batch was not written.
-        NoDisk::TryAgain(reason) => {
-            BadRecord { code: ErrorCode::NotEnoughReplicas, message: format!("{reason}: try again"), position: None }
-        }
+        NoDisk::TryAgain(reason) => Objection::PrefixAlmostFull(format!("{reason}: try again")),
     })
 }
 

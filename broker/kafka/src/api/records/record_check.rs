@@ -4,14 +4,11 @@
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::queue::MAX_HEADERS;
 use highwater_node::Clock;
-use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::queue::{DELIVER_AT, deliver_at};
+use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{BatchHeader, RecordsError};
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Header;
 use highwater_protocol::records::stream::RecordStream;
-
-use super::produce::ProduceError;
 
 /// Maximum number of bad records that a response lists: a few bytes may decompress to millions of records.
 const NAMED_RECORDS: usize = 100;
@@ -100,23 +97,6 @@ impl RecordCheck {
 impl From<RecordsError> for BatchError {
     fn from(error: RecordsError) -> Self {
         Self::Records(error)
-    }
-}
-
-impl BatchError {
-    pub(super) fn into_produce_error(self, log_start: i64) -> ProduceError {
-        match self {
-            Self::Records(error) => ProduceError::from_records_error(&error, log_start),
-            Self::Keyless(records) => {
-                let first = records.first().copied().unwrap_or_default();
-                let message = format!("record {first} has no key, and the topic is compacted");
-                ProduceError { code: ErrorCode::InvalidRecord, message, records, log_start }
-            }
-            Self::Undeliverable(record, reason) => {
-                let message = format!("the header {DELIVER_AT} of record {record} {reason}");
-                ProduceError { code: ErrorCode::InvalidRecord, message, records: vec![record], log_start }
-            }
-        }
     }
 }
 

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::registry::Code;
-use highwater_core::data::BadRecord;
+use highwater_core::data::Objection;
 use highwater_features::registry::validation::{Failure, validate};
 use highwater_features::registry::{Reader, catch_up};
-use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{BatchHeader, RecordsError};
 use highwater_services::shell::Shell;
 
@@ -38,14 +37,14 @@ impl<'a> Validator<'a> {
         Self { context, is_current: None }
     }
 
-    /// Returns the first record that does not pass. The machine rejects the batch for it, unless that is in the log already.
+    /// Returns the objection to the first record that fails validation, if any does.
     pub(super) async fn check(
         &mut self,
         topic: &Arc<str>,
         config: &Arc<TopicConfig>,
         header: BatchHeader,
         batch: &mut BytesMut,
-    ) -> Result<Option<BadRecord>, RecordsError> {
+    ) -> Result<Option<Objection>, RecordsError> {
         let mut limit = config.max_decompressed_bytes.min(FIRST_LIMIT);
         let party = self.context.party(topic);
         loop {
@@ -71,9 +70,7 @@ impl<'a> Validator<'a> {
                     self.is_current = Some(catch_up(&self.context.shell).await);
                 }
                 Err(Failure::Record { may_be_new: true, .. }) if self.is_current == Some(false) => {
-                    let message =
-                        "the node does not know the schema of a record, and cannot reach the controller".to_owned();
-                    return Ok(Some(BadRecord { code: ErrorCode::NotEnoughReplicas, message, position: None }));
+                    return Ok(Some(Objection::SchemaUnavailable));
                 }
                 Err(Failure::Record { position, mut message, id, .. }) => {
                     // The reason names types and fields.
@@ -84,7 +81,7 @@ impl<'a> Validator<'a> {
                     {
                         message = format!("the topic rejects record {position}, and {denial}");
                     }
-                    return Ok(Some(BadRecord { code: ErrorCode::InvalidRecord, message, position: Some(position) }));
+                    return Ok(Some(Objection::SchemaViolation { position, message }));
                 }
             }
         }
