@@ -11,13 +11,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::data::{self, DataMachine};
+use highwater_core::data::DataMachine;
 use highwater_core::queue::{
     Action, Claim, DeadLetters, Generation, Holder, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement,
     Verdict,
 };
 use highwater_core::view::View;
-use highwater_node::{Node, Partition, Replica, ReplicaError, Serving};
+use highwater_node::{Node, Partition, Replica, ReplicaError, Serving, narrow_reply};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
 use parking_lot::Mutex;
@@ -307,10 +307,9 @@ impl Queue {
         actions.run(notifiers);
 
         async move {
-            match reply.await {
-                Ok(data::Reply::Queue(QueueReply::Failed(error))) => Err(error),
-                Ok(data::Reply::Queue(reply)) => Ok(reply),
-                Ok(other) => unreachable!("unexpected reply of a queue: {other:?}"),
+            match reply.await.and_then(narrow_reply) {
+                Ok(QueueReply::Failed(error)) => Err(error),
+                Ok(reply) => Ok(reply),
                 Err(ReplicaError::NotLeader { .. } | ReplicaError::Closing) => Err(not_leader()),
                 Err(rejection) => Err(QueueError::new(ErrorCode::KafkaStorageError, rejection.to_string())),
             }

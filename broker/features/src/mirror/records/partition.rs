@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 
 use highwater_core::data::mirror::{MirrorRequest, Position, Stop, StopReason};
 use highwater_core::data::{self, Reply};
+use highwater_node::narrow_reply;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
@@ -92,9 +93,9 @@ impl LedPartition {
 
     /// Returns how far the log is, with all requests that were submitted before.
     pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
-        let Reply::Position(position) = self.submit(shell, MirrorRequest::Position).await? else {
-            unreachable!("the machine answers with its position");
-        };
+        let reply = self.submit(shell, MirrorRequest::Position).await?;
+        let position: Box<Position> =
+            narrow_reply(reply).map_err(|error| CopyFailure::Retry(format!("cannot append here: {error}")))?;
         self.progress.set_missed_offsets(position.missed_offsets);
         self.progress.begin_with_lag(position.last_complete().map_or(0, |at| shell.clock().best_guess().0 - at.0));
         Ok(*position)

@@ -1,7 +1,8 @@
 //! DeleteRecords (key 21): moves the log start of partitions. Their leaders decide.
 
 use highwater_core::data;
-use highwater_node::{ReplicaError, Reply as Pending};
+use highwater_core::rejection::Rejection;
+use highwater_node::{ReplicaError, Reply as Pending, narrow_reply};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
@@ -87,11 +88,9 @@ fn submit(
 }
 
 fn new_log_start(reply: Result<data::Reply, ReplicaError>) -> Result<Offset, ErrorCode> {
-    match reply {
-        Ok(data::Reply::LogStart(offset)) => Ok(offset),
-        Ok(data::Reply::Rejected { code, .. }) => Err(code),
-        Ok(_) => unreachable!("unexpected reply to DeleteRecords"),
-        Err(refusal) => Err(replica_error_code(&refusal)),
+    match reply.and_then(narrow_reply::<_, Result<Offset, Rejection>>) {
+        Ok(moved) => moved.map_err(|rejection| rejection.code),
+        Err(error) => Err(replica_error_code(&error)),
     }
 }
 

@@ -5,6 +5,7 @@ use highwater_core::config::declared::broker::TRANSACTION_MAX_TIMEOUT_MS;
 use highwater_core::controller::topics::check_topic_name;
 use highwater_core::controller::{PRODUCER_ID_BLOCK, requests};
 use highwater_core::data;
+use highwater_node::narrow_reply;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
@@ -117,11 +118,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeProducersReque
                     // The partition of a coordinator, which clients do not write to.
                     Err(ErrorCode::InvalidTopicException) if is_known => Ok(Vec::new()),
                     Err(code) => Err(code),
-                    Ok(reply) => match reply.await {
-                        Ok(data::Reply::Producers(producers)) => Ok(producers),
-                        Ok(_) => unreachable!("unexpected reply to DescribeProducers"),
-                        Err(refusal) => Err(replica_error_code(&refusal)),
-                    },
+                    Ok(reply) => reply.await.and_then(narrow_reply).map_err(|error| replica_error_code(&error)),
                 };
                 let error_code = producers.as_ref().err().map_or(0, |code| code.number());
                 let active_producers = producers.unwrap_or_default().into_iter().map(producer_state).collect();
