@@ -7,13 +7,14 @@ use highwater_protocol::acl::{Acl, Permission};
 use prost::Message;
 use uuid::Uuid;
 
-use super::bucket::{Beginning, DeletedTopic};
+use super::bucket::stored::{Beginning, DeletedTopic};
 use super::change::{Change, Kind};
 use super::holdings::Holding;
-use super::image::{Image, ResourceType, Topic, uuid_of};
-use super::registry::Registry;
+use super::image::{Image, ResourceType, Topic};
+use super::registry::state::Registry;
 use super::security::acls;
 use super::topics::is_internal;
+use super::uuids::uuid_of;
 use crate::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use crate::config::topic::CleanupPolicy;

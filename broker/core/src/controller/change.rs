@@ -1,21 +1,21 @@
 //! What the controller writes into its log. A snapshot is the list of changes that turn an empty image into this one.
 //! Fields may be added, but never changed or removed.
 
-use std::fmt;
-
 use prost::{Message, Oneof};
 
-use super::bucket::StoredBucketChange;
-use super::findings::KeptFindings;
-use super::image::ResourceType;
-use super::logins::{LoginUpdate, StoredLogin};
-use super::mirrors::{MirrorChange, StoredMirrorChange};
-use super::operations::{Move, NodeEntry};
-use super::prefix_limits::PrefixLimits;
-use super::registry::RegistryChange;
-use super::restore::RestoreState;
-use super::security::user_groups::MemberChange;
-use super::subscriptions::SubscriptionChange;
+use super::bucket::stored::{BucketChange, StoredBucketChange};
+use super::findings::stored::KeptFindings;
+use super::logins::stored::{LoginUpdate, StoredLogin};
+use super::mirrors::stored::{AddedChange, Mirror, MirrorChange, MirroredTopic, StoredMirrorChange};
+use super::operations::stored::{Move, NodeEntry};
+use super::prefix_limits::stored::PrefixLimits;
+use super::registry::stored::RegistryChange;
+use super::resource_type::ResourceType;
+use super::restore::stored::RestoreState;
+use super::security::stored::{
+    AclChange, CredentialChange, CredentialRemovedChange, MemberChange, QuotaChange, SecretChange,
+};
+use super::subscriptions::stored::SubscriptionChange;
 
 /// Changes that take effect together.
 #[derive(Clone, PartialEq, Message)]
@@ -148,100 +148,6 @@ pub(super) enum Kind {
 pub(super) struct NodeIds {
     #[prost(int32, repeated, tag = "1")]
     pub(super) node_ids: Vec<i32>,
-}
-
-/// A quota of a user, a client id, both, or an address. Without a value it is removed.
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct QuotaChange {
-    #[prost(message, optional, tag = "1")]
-    pub(super) user: Option<QuotaSubject>,
-    #[prost(message, optional, tag = "2")]
-    pub(super) client_id: Option<QuotaSubject>,
-    #[prost(message, optional, tag = "3")]
-    pub(super) ip: Option<QuotaSubject>,
-    #[prost(string, tag = "4")]
-    pub(super) key: String,
-    #[prost(double, optional, tag = "5")]
-    pub(super) value: Option<f64>,
-}
-
-/// A name, or the default if there is none.
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct QuotaSubject {
-    #[prost(string, optional, tag = "1")]
-    pub(super) name: Option<String>,
-}
-
-/// The cluster's secret.
-#[derive(Clone, PartialEq, Message)]
-#[prost(skip_debug)]
-pub(super) struct SecretChange {
-    #[prost(bytes = "vec", tag = "1")]
-    pub(super) bytes: Vec<u8>,
-}
-
-impl fmt::Debug for SecretChange {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        to.write_str("(secret)")
-    }
-}
-
-#[derive(Clone, PartialEq, Message)]
-#[prost(skip_debug)]
-pub(super) struct CredentialChange {
-    #[prost(string, tag = "1")]
-    pub(super) user: String,
-    #[prost(int32, tag = "2")]
-    pub(super) mechanism: i32,
-    #[prost(bytes = "vec", tag = "3")]
-    pub(super) salt: Vec<u8>,
-    #[prost(bytes = "vec", tag = "4")]
-    pub(super) stored_key: Vec<u8>,
-    #[prost(bytes = "vec", tag = "5")]
-    pub(super) server_key: Vec<u8>,
-    #[prost(int32, tag = "6")]
-    pub(super) iterations: i32,
-    /// In snapshots only: the epoch in which the credential was created.
-    #[prost(uint64, tag = "7")]
-    pub(super) since: u64,
-}
-
-/// Keys are never printed.
-impl fmt::Debug for CredentialChange {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { user, mechanism, iterations, since, .. } = self;
-        write!(
-            to,
-            "CredentialChange {{ user: {user:?}, mechanism: {mechanism}, iterations: {iterations}, since: {since} }}"
-        )
-    }
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct CredentialRemovedChange {
-    #[prost(string, tag = "1")]
-    pub(super) user: String,
-    #[prost(int32, tag = "2")]
-    pub(super) mechanism: i32,
-}
-
-/// A rule, with Kafka's numbers.
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct AclChange {
-    #[prost(int32, tag = "1")]
-    pub(super) resource_type: i32,
-    #[prost(string, tag = "2")]
-    pub(super) resource_name: String,
-    #[prost(int32, tag = "3")]
-    pub(super) pattern_type: i32,
-    #[prost(string, tag = "4")]
-    pub(super) principal: String,
-    #[prost(string, tag = "5")]
-    pub(super) host: String,
-    #[prost(int32, tag = "6")]
-    pub(super) operation: i32,
-    #[prost(int32, tag = "7")]
-    pub(super) permission: i32,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -399,5 +305,35 @@ impl Change {
 
     pub(super) fn next_producer_id(id: i64) -> Self {
         Kind::NextProducerId(id).into()
+    }
+}
+
+impl From<BucketChange> for Change {
+    fn from(change: BucketChange) -> Self {
+        Kind::Bucket(StoredBucketChange { change: Some(change) }).into()
+    }
+}
+
+impl From<MirrorChange> for Change {
+    fn from(change: MirrorChange) -> Self {
+        Kind::Mirror(StoredMirrorChange { change: Some(change) }).into()
+    }
+}
+
+impl From<Mirror> for Change {
+    fn from(mirror: Mirror) -> Self {
+        MirrorChange::Mirror(Box::new(mirror)).into()
+    }
+}
+
+impl From<MirroredTopic> for Change {
+    fn from(topic: MirroredTopic) -> Self {
+        MirrorChange::Topic(Box::new(topic)).into()
+    }
+}
+
+impl From<AddedChange> for Change {
+    fn from(change: AddedChange) -> Self {
+        MirrorChange::Added(Box::new(change)).into()
     }
 }

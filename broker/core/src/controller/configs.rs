@@ -13,11 +13,12 @@ use highwater_protocol::message::{
 };
 
 use super::change::Change;
+use super::errors::error_fields;
 use super::image::{Image, NO_NODE, ResourceType};
 use super::room::Room;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
-use super::{error_fields, prefix_limits, tiering};
+use super::{prefix_limits, tiering};
 use crate::config::declared::group::LETTER_TOPIC;
 use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
 use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};

@@ -8,7 +8,7 @@ use highwater_protocol::message::create_partitions_response::CreatePartitionsTop
 use highwater_protocol::message::{CreatePartitionsRequest, CreatePartitionsResponse};
 
 use super::change::{Change, Kind, TopicChange};
-use super::error_fields;
+use super::errors::error_fields;
 use super::image::Image;
 use super::placement::{Placement, check_new_partition};
 use super::topics::duplicates;

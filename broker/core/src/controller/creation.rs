@@ -10,10 +10,11 @@ use uuid::Uuid;
 
 use super::change::{Change, Kind, PartitionChange, TopicChange};
 use super::configs::check_delay;
+use super::errors::error_fields;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
-use super::topics::{check_absent, check_free_name, check_name, duplicates};
-use super::{error_fields, prefix_limits, tiering};
+use super::topics::{check_topic_name, duplicates, is_internal};
+use super::{prefix_limits, tiering};
 use crate::config::declared::broker::{
     DEFAULT_REPLICATION_FACTOR, NUM_PARTITIONS, OFFSETS_TOPIC_NUM_PARTITIONS, OFFSETS_TOPIC_REPLICATION_FACTOR,
     OFFSETS_TOPIC_SEGMENT_BYTES, TRANSACTION_STATE_LOG_NUM_PARTITIONS, TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
@@ -360,5 +361,36 @@ fn topic_result(
             .map_or(-1, |partition| i16::try_from(partition.replicas.len()).unwrap_or(i16::MAX)),
         configs: Some(configs),
         ..CreatableTopicResult::default()
+    }
+}
+
+/// Checks the name of a new topic. As in Kafka, the names in one request may collide with each other.
+pub(super) fn check_name(image: &Image, name: &str) -> Result<(), Rejection> {
+    check_free_name(image, name)?;
+    match image.summary.colliding(name) {
+        None => Ok(()),
+        Some(other) => Err(Rejection::new(
+            ErrorCode::InvalidTopicException,
+            format!("Topic '{name}' collides with existing topic: {other}"),
+        )),
+    }
+}
+
+/// Checks that a name is valid, and neither reserved nor in use.
+pub(super) fn check_free_name(image: &Image, name: &str) -> Result<(), Rejection> {
+    check_topic_name(name)?;
+    if is_internal(name) {
+        return Err(Rejection::new(
+            ErrorCode::InvalidRequest,
+            format!("Creation of internal topic {name} is prohibited."),
+        ));
+    }
+    check_absent(image, name)
+}
+
+pub(super) fn check_absent(image: &Image, name: &str) -> Result<(), Rejection> {
+    match image.topic(name) {
+        Some(_) => Err(Rejection::new(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists."))),
+        None => Ok(()),
     }
 }

@@ -1,48 +1,15 @@
 //! Passes each command to the module of its subject, which decides it.
 
-use highwater_protocol::ids::Timestamp;
-
 use super::change::Change;
-use super::image::Image;
-use super::placement::{AvoidedNodes, FreeMemory, Placement};
+use super::deciding::Deciding;
+use super::limits::PRODUCER_ID_BLOCK;
 use super::reply::Fenced;
-use super::requests::{self, Request};
+use super::requests::{self, Decide};
 use super::{
-    PRODUCER_ID_BLOCK, bucket, configs, create_partitions, creation, deletion, features, fencing, logins,
-    membership_reported, mirrors, page_cache_loss, prefix_limits, reassignment, recovery, registration, registry,
-    replace_replica, restore, security, subscriptions, unregistration,
+    bucket, configs, create_partitions, creation, deletion, features, fencing, logins, membership_reported, mirrors,
+    page_cache_loss, prefix_limits, reassignment, recovery, registration, registry, replace_replica, restore, security,
+    subscriptions, unregistration,
 };
-use crate::typed_request::TypedRequest;
-
-/// What the controller's leader does with a command.
-pub(super) trait Decide: TypedRequest<Request> {
-    /// Returns the changes, which take effect together, and the reply, which is sent once they are committed.
-    fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply);
-}
-
-/// What the controller's leader knows when it decides a command.
-pub(super) struct Deciding<'a> {
-    pub(super) image: &'a Image,
-    /// The nodes that new replicas avoid.
-    pub(super) avoided: &'a AvoidedNodes,
-    /// The free memory of the nodes, which limits what clients create.
-    pub(super) free_memory: &'a FreeMemory,
-    /// The wall clock, for timestamps.
-    pub(super) wall: Timestamp,
-    /// The earliest time that may be right while clocks disagree. Logins expire by it.
-    pub(super) earliest: Timestamp,
-}
-
-impl<'a> Deciding<'a> {
-    fn placement(&self) -> Placement<'a> {
-        Placement::of(self.image).avoiding(self.avoided)
-    }
-
-    /// Returns the free memory of the node that has the least.
-    fn free_bytes(&self) -> usize {
-        self.free_memory.least_bytes.unwrap_or(usize::MAX)
-    }
-}
 
 impl Decide for requests::RegisterBroker {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
@@ -146,19 +113,19 @@ impl Decide for requests::RecoverPartition {
 
 impl Decide for requests::CreateAcls {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
-        security::acls::create(at.image, &self.0, at.free_bytes())
+        security::acl_edits::create(at.image, &self.0, at.free_bytes())
     }
 }
 
 impl Decide for requests::DeleteAcls {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
-        security::acls::delete(at.image, &self.0, at.free_bytes())
+        security::acl_edits::delete(at.image, &self.0, at.free_bytes())
     }
 }
 
 impl Decide for requests::AlterCredentials {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
-        security::credentials::alter(at.image, &self.0, at.free_bytes())
+        security::credential_edits::alter(at.image, &self.0, at.free_bytes())
     }
 }
 
@@ -170,7 +137,7 @@ impl Decide for requests::CreateSecret {
 
 impl Decide for requests::AlterQuotas {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
-        security::quotas::alter(at.image, &self.0, at.free_bytes())
+        security::quota_edits::alter(at.image, &self.0, at.free_bytes())
     }
 }
 
@@ -247,7 +214,7 @@ impl Decide for requests::AlterLimits {
 
 impl Decide for requests::AlterUserGroups {
     fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply) {
-        security::user_groups::alter(at.image, &self.0, at.free_bytes())
+        security::user_group_edits::alter(at.image, &self.0, at.free_bytes())
     }
 }
 

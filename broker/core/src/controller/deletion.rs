@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::bucket::remember_deleted;
 use super::change::{Change, Kind};
-use super::error_fields;
+use super::errors::error_fields;
 use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
 use crate::config::declared::topic::DELETE_PROTECTION;

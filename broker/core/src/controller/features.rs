@@ -5,20 +5,19 @@
 //! cluster at a lower level raises it at its start, and until then only the controller runs.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::update_features_request::FeatureUpdateKey;
 use highwater_protocol::message::update_features_response::UpdatableFeatureResult;
 use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 
-use super::change::{Change, FeatureChange, Kind, LevelsChange};
-use super::error_fields;
+use super::change::{Change, FeatureChange, Kind};
+use super::errors::error_fields;
 use super::image::{Broker, Image};
+pub use super::supported::{FEATURES, Supported};
+use super::supported::{FORMATS, SHARE};
 use crate::rejection::Rejection;
 
-/// The formats of peer messages and of files. Data stays in its format, so this level cannot be lowered.
-pub(super) const FORMATS: &str = "highwater.version";
 /// The lowest level of `highwater.version` at which this release serves.
 pub const BASE_LEVEL: i16 = 16;
 /// The first level with ACLs. Below it, the releases that served a cluster allowed every client everything.
@@ -41,50 +40,12 @@ const SECRET_URLS_LEVEL: i16 = 17;
 /// The level from which on coordinators store the partition counts of a group's topics. Older releases would leave them
 /// out of their snapshots.
 const PARTITION_COUNTS_LEVEL: i16 = 17;
-/// The newest level of this release.
-const HIGHEST_LEVEL: i16 = 17;
-/// Share groups at level 1, with dead letters at level 2.
-const SHARE: &str = "share.version";
-
-/// The features of this release, with the levels that it supports.
-pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=HIGHEST_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
 
-/// The levels that a broker's release supports, by feature. The default is this release's.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Supported(pub BTreeMap<String, RangeInclusive<i16>>);
-
-impl Default for Supported {
-    fn default() -> Self {
-        Self(FEATURES.iter().map(|(name, levels)| ((*name).to_owned(), levels.clone())).collect())
-    }
-}
-
 impl Supported {
-    pub(super) fn from_change(levels: Vec<LevelsChange>) -> Self {
-        let mut supported = BTreeMap::new();
-        for range in levels {
-            let lowest = i16::try_from(range.lowest).unwrap_or(0);
-            let highest = i16::try_from(range.highest).unwrap_or(0);
-            supported.insert(range.feature, lowest..=highest);
-        }
-        Self(supported)
-    }
-
-    pub(super) fn as_change(&self) -> Vec<LevelsChange> {
-        let mut changes = Vec::new();
-        for (feature, levels) in &self.0 {
-            let lowest = i32::from(*levels.start());
-            let highest = i32::from(*levels.end());
-            changes.push(LevelsChange { feature: feature.clone(), lowest, highest });
-        }
-        changes
-    }
-
     /// Returns the levels of a new cluster whose first broker supports these.
     pub(super) fn initial_levels(&self) -> impl Iterator<Item = Change> {
         self.0.iter().map(|(name, levels)| finalized(name, *levels.end()))

@@ -1,9 +1,8 @@
 //! Estimates the memory that the image takes on each node, so that health can say what fills a node.
 
 use super::image::{Image, ResourceType};
+use super::limits::MAP_ENTRY_BYTES;
 
-/// An entry of a persistent map, without the text of its key and its value.
-pub(super) const MAP_ENTRY_BYTES: usize = 128;
 /// A user, a quota and the settings of a resource each have a small sorted map, whose node is mostly empty.
 const USER_BYTES: usize = 1280;
 const QUOTA_BYTES: usize = 320;

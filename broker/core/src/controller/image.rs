@@ -3,169 +3,36 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
+use highwater_protocol::error_code::ErrorCode;
 use rpds::RedBlackTreeMapSync;
 use uuid::Uuid;
 
-use super::bucket::BucketState;
-use super::change::{
-    BrokerChange, Change, ChangedPartition, ConfigChange, FeatureChange, Kind, ListenerChange, LogEndChange,
-    PartitionChange, SoleVoterChange, TopicChange,
-};
-use super::features::Supported;
-use super::findings::KeptFindings;
-use super::logins::Logins;
-use super::mirrors::Mirrors;
-use super::operations::{Mode, Operations};
-use super::prefix_limits::Limits;
-use super::registry::Registry;
-use super::restore::{Phase, RestoreState};
-use super::security::Security;
-use super::subscriptions::Subscription;
+pub use super::broker::{Broker, Listener};
+use super::bucket::state::BucketState;
+use super::change::{Change, ChangedPartition, ConfigChange, FeatureChange, Kind, TopicChange};
+use super::findings::stored::KeptFindings;
+use super::logins::state::Logins;
+use super::mirrors::state::Mirrors;
+use super::operations::state::Operations;
+use super::operations::stored::Mode;
+pub use super::partition::{LogEnd, Partition, ReplicaId, SoleVoter, Topic};
+use super::prefix_limits::state::Limits;
+use super::registry::state::Registry;
+pub use super::resource_type::ResourceType;
+use super::restore::stored::{Phase, RestoreState};
+use super::security::state::Security;
+use super::subscriptions::state::Subscription;
 use super::topic_summary::TopicSummary;
 use super::topics::is_internal;
 use super::tracked_map::TrackedMap;
+use super::uuids::uuid_of;
 use crate::config::Settings;
 use crate::config::describe::BrokerSettings;
-use crate::config::table::{self, Table};
 use crate::config::topic::TopicConfig;
+use crate::rejection::Rejection;
 
 /// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
 pub(super) const NO_NODE: i32 = -1;
-
-/// The type of resource that a setting belongs to.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum ResourceType {
-    /// A topic.
-    Topic,
-    /// A broker, or all brokers if the name is empty.
-    Broker,
-    /// A client metrics subscription.
-    ClientMetrics,
-    /// A group.
-    Group,
-}
-
-/// A registered broker.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Broker {
-    /// Node id.
-    pub node_id: i32,
-    /// Id of its data directory.
-    pub directory_id: Uuid,
-    /// Random number of its current run. An image that contains a process's own incarnation is not older than that process.
-    pub incarnation: u64,
-    /// Rack, if it has one.
-    pub rack: Option<String>,
-    /// Addresses for clients.
-    pub listeners: Vec<Listener>,
-    /// Whether it is fenced: clients are not sent to it, and it gets no new partitions.
-    pub is_fenced: bool,
-    /// The feature levels that it supports.
-    pub supported: Supported,
-}
-
-/// An address for clients.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Listener {
-    /// Listener name.
-    pub name: String,
-    /// Host name or address.
-    pub host: String,
-    /// Port.
-    pub port: u16,
-}
-
-/// A topic.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Topic {
-    /// Topic name.
-    pub name: String,
-    /// Topic id. A topic that is created again gets a new one.
-    pub id: Uuid,
-    /// Partitions, in the order of their numbers.
-    pub partitions: Vec<Partition>,
-    /// Number of replicas that each partition gets as soon as there are enough brokers; 0 if it keeps the replicas that it
-    /// has.
-    pub target_replicas: u32,
-}
-
-/// A partition.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Partition {
-    /// Partition number.
-    pub index: i32,
-    /// The assigned replicas, the preferred leader first.
-    pub replicas: Vec<ReplicaId>,
-    /// Raft ids of those `replicas` that are not yet voters.
-    pub joining: Vec<u64>,
-    /// Replicas that are no longer assigned. They stay until they have left the Raft group.
-    pub leaving: Vec<ReplicaId>,
-    /// Raft ids of those `leaving` replicas whose disk is lost. They do not run and cannot come back.
-    pub lost: Vec<u64>,
-    /// Raft ids of the initial voters. The log of every later replica starts with the same ones.
-    pub founders: Vec<u64>,
-    /// During a reassignment: the nodes that had the replicas before it.
-    pub reassigned_from: Vec<i32>,
-    /// The log ends that withdrawn replicas have reported, one each.
-    pub log_ends: Vec<LogEnd>,
-    /// The only voter, after a majority had lost its page caches: the replica with the longest log.
-    pub sole_voter: Option<SoleVoter>,
-    /// Raft id of the replica that an operator has chosen as the only voter, until it has reported the end of its log; 0
-    /// for none.
-    pub recovers_from: u64,
-    /// Term in which the replica that an operator chose became the only voter; 0 if there was none. Logs that have not been
-    /// in the Raft group since then may contain other records, and are ignored.
-    pub recovered_in_term: u64,
-}
-
-/// The end of the log of a withdrawn replica. Acknowledged records may be missing there or on others.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LogEnd {
-    /// Raft id of the replica.
-    pub raft_id: u64,
-    /// Highest term that it knows.
-    pub known_term: u64,
-    /// Last entry of its log.
-    pub last: EntryId,
-}
-
-/// A replica that continues as the only voter of its Raft group.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct SoleVoter {
-    /// Raft id of the replica.
-    pub raft_id: u64,
-    /// Its term, higher than all terms before.
-    pub term: u64,
-    /// The last entry of its log when it was chosen.
-    pub last: EntryId,
-}
-
-/// A replica.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct ReplicaId {
-    /// Node id.
-    pub node_id: i32,
-    /// Raft id: the node id in the upper half, and in the lower half a number that is never used again.
-    pub raft_id: u64,
-}
-
-impl ReplicaId {
-    /// Returns the replica on a node with a number.
-    pub fn new(node_id: i32, number: u32) -> Self {
-        Self { node_id, raft_id: u64::from(node_id.unsigned_abs()) << 32 | u64::from(number) }
-    }
-
-    /// Returns the replica with a Raft id.
-    pub fn from_raft_id(raft_id: u64) -> Self {
-        Self { node_id: i32::try_from(raft_id >> 32).unwrap_or(i32::MAX), raft_id }
-    }
-
-    /// Returns its number, which is unique in the cluster.
-    pub fn number(self) -> u32 {
-        u32::try_from(self.raft_id & u64::from(u32::MAX)).unwrap_or(0)
-    }
-}
 
 /// The entry of the controller's log that made an image. Of two committed images, the newer one has the greater position.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -220,115 +87,6 @@ pub struct Image {
     /// The limits for prefixes of names.
     pub limits: Limits,
     pub(super) findings: Arc<KeptFindings>,
-}
-
-impl ResourceType {
-    /// Returns the settings that a resource of this type can have.
-    pub fn table(self) -> &'static Table {
-        match self {
-            Self::Topic => &table::TOPIC,
-            Self::Broker => &table::BROKER,
-            Self::Group => &table::GROUP,
-            Self::ClientMetrics => &table::CLIENT_METRICS,
-        }
-    }
-
-    /// Returns its number in Kafka's protocol.
-    pub fn number(self) -> i8 {
-        match self {
-            Self::Topic => 2,
-            Self::Broker => 4,
-            Self::ClientMetrics => 16,
-            Self::Group => 32,
-        }
-    }
-
-    /// Finds a type by its number.
-    pub fn from_number(number: i8) -> Option<Self> {
-        [Self::Topic, Self::Broker, Self::ClientMetrics, Self::Group].into_iter().find(|kind| kind.number() == number)
-    }
-}
-
-impl Partition {
-    /// Returns the Raft id of the replica on a node, whether it is assigned or still leaving.
-    pub fn raft_id_on(&self, node_id: i32) -> Option<u64> {
-        self.replica_on(node_id).map(|replica| replica.raft_id)
-    }
-
-    pub(super) fn replica_on(&self, node_id: i32) -> Option<ReplicaId> {
-        let mut all = self.replicas.iter().chain(&self.leaving);
-        all.find(|replica| replica.node_id == node_id && !self.lost.contains(&replica.raft_id)).copied()
-    }
-
-    /// Whether a replica runs on a node, or would return there if the reassignment were reverted.
-    pub(super) fn needs_node(&self, node_id: i32) -> bool {
-        self.replica_on(node_id).is_some() || self.reassigned_from.contains(&node_id)
-    }
-
-    pub(super) fn from_change(index: i32, change: PartitionChange) -> Self {
-        Self {
-            index,
-            replicas: change.replicas.into_iter().map(ReplicaId::from_raft_id).collect(),
-            joining: change.joining,
-            leaving: change.leaving.into_iter().map(ReplicaId::from_raft_id).collect(),
-            lost: change.lost,
-            founders: change.founders,
-            reassigned_from: change.reassigned_from,
-            log_ends: change.log_ends.into_iter().map(LogEnd::from_change).collect(),
-            sole_voter: change.sole_voter.map(SoleVoter::from_change),
-            recovers_from: change.recovers_from,
-            recovered_in_term: change.recovered_in_term,
-        }
-    }
-
-    pub(super) fn as_change(&self) -> PartitionChange {
-        PartitionChange {
-            replicas: self.replicas.iter().map(|replica| replica.raft_id).collect(),
-            joining: self.joining.clone(),
-            leaving: self.leaving.iter().map(|replica| replica.raft_id).collect(),
-            lost: self.lost.clone(),
-            founders: self.founders.clone(),
-            reassigned_from: self.reassigned_from.clone(),
-            log_ends: self.log_ends.iter().map(|end| end.as_change()).collect(),
-            sole_voter: self.sole_voter.map(SoleVoter::as_change),
-            recovers_from: self.recovers_from,
-            recovered_in_term: self.recovered_in_term,
-        }
-    }
-
-    /// Returns the change that stores this partition of a topic. The nil id stands for the controller's own Raft group.
-    pub(super) fn changed(&self, topic_id: Uuid) -> Change {
-        let partition = self.as_change();
-        if topic_id.is_nil() {
-            return Kind::Controllers(partition).into();
-        }
-        Kind::Partition(ChangedPartition { topic_id: topic_id.as_bytes().to_vec(), index: self.index, partition })
-            .into()
-    }
-}
-
-impl SoleVoter {
-    fn from_change(change: SoleVoterChange) -> Self {
-        let last = EntryId { index: Index(change.last_index), term: LeaderEpoch(change.last_term) };
-        Self { raft_id: change.raft_id, term: change.term, last }
-    }
-
-    fn as_change(self) -> SoleVoterChange {
-        let Self { raft_id, term, last } = self;
-        SoleVoterChange { raft_id, term, last_term: last.term.0, last_index: last.index.0 }
-    }
-}
-
-impl LogEnd {
-    pub(super) fn from_change(change: LogEndChange) -> Self {
-        let last = EntryId { index: Index(change.last_index), term: LeaderEpoch(change.last_term) };
-        Self { raft_id: change.raft_id, known_term: change.known_term, last }
-    }
-
-    pub(super) fn as_change(&self) -> LogEndChange {
-        let &Self { raft_id, known_term, last } = self;
-        LogEndChange { raft_id, known_term, last_term: last.term.0, last_index: last.index.0 }
-    }
 }
 
 impl Image {
@@ -436,17 +194,6 @@ impl Image {
             broker: self.settings(ResourceType::Broker, &node_id.to_string()),
             default_broker: self.settings(ResourceType::Broker, ""),
             fixed,
-        }
-    }
-
-    /// Returns the settings of a topic that are in force on a broker.
-    pub fn topic_config(&self, topic: &str, node_id: i32, fixed: &Settings) -> TopicConfig {
-        let mut config = self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed);
-        self.add_disk_limits(topic, &mut config);
-        TopicConfig {
-            mirror: self.mirrors.config(topic),
-            has_validated_batches: self.has_validated_batches(),
-            ..config
         }
     }
 
@@ -618,57 +365,24 @@ impl Image {
             self.configured.retain(|_, count| *count > 0);
         }
     }
-}
 
-impl Listener {
-    fn from_change(change: ListenerChange) -> Self {
-        Self { name: change.name, host: change.host, port: u16::try_from(change.port).unwrap_or(0) }
+    /// Whether a whole cluster is being restored into this one.
+    pub fn is_restoring(&self) -> bool {
+        self.restore.phase() == Phase::Running
     }
 
-    fn as_change(&self) -> ListenerChange {
-        ListenerChange { name: self.name.clone(), host: self.host.clone(), port: u32::from(self.port) }
-    }
-}
-
-impl Broker {
-    pub(super) fn from_change(change: BrokerChange) -> Self {
-        Self {
-            node_id: change.node_id,
-            directory_id: uuid_of(&change.directory_id),
-            incarnation: change.incarnation,
-            rack: change.rack,
-            listeners: change.listeners.into_iter().map(Listener::from_change).collect(),
-            is_fenced: change.is_fenced,
-            supported: Supported::from_change(change.supported),
+    /// Rejects what would get in the way of a restore, with an error after which clients try again.
+    pub(super) fn check_not_restoring(&self) -> Result<(), Rejection> {
+        if !self.is_restoring() {
+            return Ok(());
         }
+        let source = self.restore.source();
+        let message = format!(
+            "the cluster is being restored. If that has stopped, run `highwater restore {source}` again, or give it up with \
+             `highwater backup cancel-restore`"
+        );
+        Err(Rejection::new(ErrorCode::LeaderNotAvailable, message))
     }
-
-    pub(super) fn as_change(&self) -> BrokerChange {
-        BrokerChange {
-            node_id: self.node_id,
-            directory_id: self.directory_id.as_bytes().to_vec(),
-            incarnation: self.incarnation,
-            rack: self.rack.clone(),
-            listeners: self.listeners.iter().map(Listener::as_change).collect(),
-            is_fenced: self.is_fenced,
-            supported: self.supported.as_change(),
-        }
-    }
-}
-
-impl Topic {
-    pub(super) fn as_change(&self) -> TopicChange {
-        TopicChange {
-            name: self.name.clone(),
-            id: self.id.as_bytes().to_vec(),
-            partitions: self.partitions.iter().map(Partition::as_change).collect(),
-            target_replicas: self.target_replicas,
-        }
-    }
-}
-
-pub(super) fn uuid_of(bytes: &[u8]) -> Uuid {
-    Uuid::from_slice(bytes).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -4,13 +4,16 @@
 //! take effect together. [`requests`] lists what the controller can be asked.
 
 pub mod backup;
+mod broker;
 pub mod bucket;
 mod change;
 mod configs;
 mod create_partitions;
 mod creation;
 mod decide;
+mod deciding;
 mod deletion;
+mod errors;
 pub mod features;
 mod fencing;
 pub mod findings;
@@ -18,6 +21,7 @@ pub mod footprint;
 pub mod forward;
 pub mod holdings;
 pub mod image;
+mod limits;
 pub mod logins;
 mod membership_reported;
 pub mod mirrors;
@@ -25,6 +29,7 @@ mod missing_replicas;
 mod moving;
 pub mod operations;
 mod page_cache_loss;
+mod partition;
 mod placement;
 pub mod prefix_limits;
 pub mod reassignment;
@@ -34,17 +39,21 @@ pub mod registry;
 mod replace_replica;
 mod reply;
 pub mod requests;
+mod resource_type;
 pub mod restore;
 mod room;
 pub mod security;
 pub mod subscriptions;
 pub mod summary;
+mod supported;
 mod tiering;
+mod topic_config;
 mod topic_summary;
 pub mod topics;
 mod tracked_map;
 mod unregistration;
 pub mod uptime;
+mod uuids;
 mod working_memory;
 
 use std::sync::Arc;
@@ -55,18 +64,13 @@ use prost::Message;
 
 pub use self::change::has_secrets;
 use self::change::{Command, Snapshot};
-use self::decide::Deciding;
+use self::deciding::Deciding;
 use self::image::{Image, ImagePosition};
+pub use self::limits::PRODUCER_ID_BLOCK;
 pub use self::placement::{AvoidedNodes, FreeMemory};
-pub use self::reply::{Fenced, Registered, Reply};
+pub use self::registration::Registered;
+pub use self::reply::{Fenced, Reply};
 pub use self::requests::Request;
-use crate::rejection::Rejection;
-
-/// Number of producer ids that a broker gets at a time, as in Kafka.
-pub const PRODUCER_ID_BLOCK: i64 = 1000;
-
-/// Length limit of an error message. It may contain text from a client, which can be as long as a string of the protocol.
-const MESSAGE_BYTES: usize = 1024;
 
 /// The machine. `controller_machine.rs` implements the trait of all machines for it.
 #[derive(Default)]
@@ -131,18 +135,4 @@ impl ControllerMachine {
         }
         Ok(Self { image: Arc::new(image), ..Self::default() })
     }
-}
-
-/// Returns the reply to a rejected request, with the message cut to its length limit.
-fn rejected<T>(rejection: Rejection) -> Result<T, Rejection> {
-    let code = rejection.code;
-    let (_, message) = error_fields(rejection);
-    Err(Rejection::new(code, message.unwrap_or_default()))
-}
-
-/// Returns the error code and message of a response, with the message cut to its length limit.
-fn error_fields(Rejection { code, mut message }: Rejection) -> (i16, Option<String>) {
-    message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
-    message.shrink_to_fit();
-    (code.number(), Some(message))
 }

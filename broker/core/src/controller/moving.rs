@@ -4,16 +4,6 @@ use super::image::{Partition, ReplicaId};
 use super::placement::new_replica;
 
 impl Partition {
-    /// Returns the nodes of the assigned replicas, the preferred leader first.
-    pub fn nodes(&self) -> impl Iterator<Item = i32> {
-        self.replicas.iter().map(|replica| replica.node_id)
-    }
-
-    /// Whether a replica is assigned to a node.
-    pub fn has_replica_on(&self, node_id: i32) -> bool {
-        self.nodes().any(|node| node == node_id)
-    }
-
     /// Returns the partition with its replicas on other nodes. A replica that was leaving and is assigned again keeps its
     /// id, because its Raft group may still contain it.
     pub(super) fn moved_to(&self, nodes: &[i32], next_replica: &mut u32) -> Self {

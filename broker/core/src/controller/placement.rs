@@ -14,7 +14,7 @@ use highwater_protocol::error_code::ErrorCode;
 
 use super::change::PartitionChange;
 use super::image::{Image, Partition, ReplicaId};
-use super::operations::Mode;
+use super::operations::stored::Mode;
 use super::prefix_limits::PartitionCounts;
 use super::topic_summary::ReplicaCounts;
 use crate::rejection::Rejection;

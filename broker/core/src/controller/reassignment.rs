@@ -18,9 +18,10 @@ use highwater_protocol::message::{
 use uuid::Uuid;
 
 use super::change::{Change, Kind, TopicChange};
+use super::errors::error_fields;
 use super::image::{Image, Partition, Topic};
 use super::placement::{FreeMemory, check_nodes};
-use super::{error_fields, prefix_limits};
+use super::prefix_limits;
 use crate::rejection::Rejection;
 
 /// The assignment of a partition, as Kafka shows it.

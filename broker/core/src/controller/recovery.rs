@@ -10,9 +10,10 @@ use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
-use super::bucket::Beginning;
-use super::change::{Change, Command, Kind};
+use super::bucket::stored::Beginning;
+use super::change::{Change, Command, Kind, PartitionChange};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
+use super::limits::PRODUCER_ID_BLOCK;
 use super::placement::initial_partition;
 use crate::rejection::Rejection;
 
@@ -101,8 +102,8 @@ impl Image {
     /// use.
     pub fn recovery_command(&self, alone: ReplicaId, random: u64) -> Vec<u8> {
         let founders = self.controllers.as_ref().map(|group| group.founders.clone()).unwrap_or_default();
-        let group = super::change::PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
-        let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(super::PRODUCER_ID_BLOCK);
+        let group = PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
+        let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(PRODUCER_ID_BLOCK);
         let mut changes = vec![
             Kind::Controllers(group).into(),
             Kind::NextReplica(alone.number()).into(),

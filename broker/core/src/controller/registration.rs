@@ -3,55 +3,23 @@
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
+pub use super::broker::Registration;
 use super::change::{Change, Kind};
-use super::features::{NODE_LIST_LEVEL, Supported};
-use super::image::{Broker, Image, Listener, Partition, ReplicaId};
+use super::features::NODE_LIST_LEVEL;
+use super::image::{Image, Partition, ReplicaId};
 use super::placement::{AvoidedNodes, initial_partition};
-use super::{Registered, missing_replicas, operations};
+use super::{missing_replicas, operations};
 use crate::rejection::Rejection;
 
 /// Replica number of all initial voters of the controller's Raft group.
 pub const FOUNDERS_NUMBER: u32 = 1;
 
-/// What a broker reports about itself.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Registration {
-    /// Node id.
-    pub node_id: i32,
-    /// Id of its data directory.
-    pub directory_id: Uuid,
-    /// Random number of this run of its process.
-    pub incarnation: u64,
-    /// The cluster that its data directory belongs to. The first broker's value becomes the cluster id.
+/// What a broker that has registered needs to join the cluster.
+pub struct Registered {
+    /// Cluster id.
     pub cluster_id: Uuid,
-    /// Rack, if it has one.
-    pub rack: Option<String>,
-    /// Addresses for clients.
-    pub listeners: Vec<Listener>,
-    /// HOST:PORT for other nodes; empty for a single node without one.
-    pub peer_address: String,
-    /// Raft ids of the nodes that formed the cluster. Those that the first broker reports become the controller's Raft
-    /// group.
-    pub founders: Vec<u64>,
-    /// Raft id of the replica of the controller's log that it has given up in order to rejoin; 0 for none.
-    pub given_up: u64,
-    /// The feature levels that it supports.
-    pub supported: Supported,
-}
-
-impl Registration {
-    /// Returns the broker as it is stored in the image.
-    pub(super) fn broker(&self) -> Broker {
-        Broker {
-            node_id: self.node_id,
-            directory_id: self.directory_id,
-            incarnation: self.incarnation,
-            rack: self.rack.clone(),
-            listeners: self.listeners.clone(),
-            is_fenced: false,
-            supported: self.supported.clone(),
-        }
-    }
+    /// The controller's own Raft group.
+    pub controllers: Partition,
 }
 
 /// Registers a broker: a new one, one that has restarted, or one that has restarted with an empty disk.

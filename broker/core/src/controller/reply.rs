@@ -11,11 +11,12 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
-use super::forward::ForwardError;
 use super::forward::envelope::{self, Envelope};
+use super::forward::error::ForwardError;
 use super::forward::kafka::{read, written};
 use super::forward::reply::{decode_registered, decode_rejected, encode_registered, encode_rejected};
 use super::image::Partition;
+use super::registration::Registered;
 use crate::rejection::Rejection;
 use crate::typed_request::{FromReply, declare_replies};
 
@@ -71,8 +72,11 @@ macro_rules! declare_responses {
             /// Decodes the leader's reply to a forwarded request.
             pub(super) fn decode(envelope: Envelope<'_>) -> Result<Self, ForwardError> {
                 match envelope.tag {
-                    1 => decode_registered(&envelope.payload()?),
-                    2 => decode_rejected(&envelope.payload()?),
+                    1 => decode_registered(&envelope.payload()?).map(Self::from),
+                    2 => {
+                        let Rejection { code, message } = decode_rejected(&envelope.payload()?)?;
+                        Ok(Self::Rejected { code, message })
+                    }
                     3 => envelope.payload().map(|_| Self::Fenced),
                     4 => envelope.payload().map(|_| Self::Accepted),
                     10 => envelope.number().map(Self::ProducerIds),
@@ -106,14 +110,6 @@ declare_responses! {
     16 => AlterCredentials(AlterUserScramCredentialsResponse),
     17 => AlterQuotas(AlterClientQuotasResponse),
     18 => ImportUsers(ImportUsersResponse),
-}
-
-/// What a broker that has registered needs to join the cluster.
-pub struct Registered {
-    /// Cluster id.
-    pub cluster_id: Uuid,
-    /// The controller's own Raft group.
-    pub controllers: Partition,
 }
 
 impl From<Registered> for Reply {

@@ -18,22 +18,30 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
+use super::broker::Registration;
 use super::bucket::BucketEdit;
 use super::change::Change;
-use super::decide::{Decide, Deciding};
-use super::forward::{Forward, ForwardError, Receiver};
+use super::deciding::Deciding;
+use super::forward::error::ForwardError;
+use super::forward::payload::{Forward, Receiver};
 use super::image::LogEnd;
-use super::logins::{LoginUpdate, StoredLogin};
+use super::logins::stored::{LoginUpdate, StoredLogin};
 use super::operations::Operation;
-use super::registration::Registration;
-use super::reply::{Fenced, Registered, Reply};
-use super::security::ClusterSecret;
+use super::registration::Registered;
+use super::reply::{Fenced, Reply};
 use super::security::credentials::CredentialEdit;
-use super::subscriptions::Subscription;
+use super::security::state::ClusterSecret;
+use super::subscriptions::state::Subscription;
 use super::{mirrors, registry, restore};
 use crate::config::Settings;
 use crate::rejection::Rejection;
 use crate::typed_request::{TypedRequest, declare_requests};
+
+/// What the controller's leader does with a command.
+pub(super) trait Decide: TypedRequest<Request> {
+    /// Returns the changes, which take effect together, and the reply, which is sent once they are committed.
+    fn decide(self, at: &Deciding<'_>) -> (Vec<Change>, Self::Reply);
+}
 
 /// Declares requests as `declare_requests!` does, with a tag before each. Passes each variant of [`Request`] on to the
 /// `Decide` and `Forward` of its struct.

@@ -3,11 +3,15 @@
 use highwater_protocol::acl::{Acl, PatternType};
 use highwater_protocol::ids::Timestamp;
 
-use super::change::{Change, ConfigChange, Kind, QuotaChange};
-use super::image::{Image, ResourceType, uuid_of};
+use super::change::{Change, ConfigChange, Kind};
+use super::image::{Image, ResourceType};
+use super::placement::AvoidedNodes;
+use super::requests::Request;
 use super::security::acls;
-use super::subscriptions::Subscription;
-use super::{AvoidedNodes, Request, mirrors, restore, subscriptions};
+use super::security::stored::QuotaChange;
+use super::subscriptions::state::Subscription;
+use super::uuids::uuid_of;
+use super::{mirrors, restore, subscriptions};
 use crate::config::table;
 
 /// One change in words, without secrets.
@@ -68,7 +72,10 @@ fn summary(image: &Image, change: Change) -> Option<Summary> {
                 detail: format!("store it {state}, for {}", owner.principal),
             }
         }
-        Kind::Registry(change) => change.summary()?,
+        Kind::Registry(change) => {
+            let (subject, detail) = change.describe()?;
+            Summary { resource: format!("subject:{subject}"), detail }
+        }
         // The rest is the bookkeeping of the nodes.
         _ => return None,
     })

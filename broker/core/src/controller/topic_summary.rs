@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
-use super::image::{Partition, Topic};
+use super::partition::{Partition, Topic};
 
 /// A function of the topics alone: snapshots do not contain it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

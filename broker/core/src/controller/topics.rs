@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::image::Image;
 use crate::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::rejection::Rejection;
 
@@ -36,37 +35,6 @@ pub fn check_topic_name(name: &str) -> Result<(), Rejection> {
         ));
     }
     Ok(())
-}
-
-/// Checks the name of a new topic. As in Kafka, the names in one request may collide with each other.
-pub(super) fn check_name(image: &Image, name: &str) -> Result<(), Rejection> {
-    check_free_name(image, name)?;
-    match image.summary.colliding(name) {
-        None => Ok(()),
-        Some(other) => Err(Rejection::new(
-            ErrorCode::InvalidTopicException,
-            format!("Topic '{name}' collides with existing topic: {other}"),
-        )),
-    }
-}
-
-/// Checks that a name is valid, and neither reserved nor in use.
-pub(super) fn check_free_name(image: &Image, name: &str) -> Result<(), Rejection> {
-    check_topic_name(name)?;
-    if is_internal(name) {
-        return Err(Rejection::new(
-            ErrorCode::InvalidRequest,
-            format!("Creation of internal topic {name} is prohibited."),
-        ));
-    }
-    check_absent(image, name)
-}
-
-pub(super) fn check_absent(image: &Image, name: &str) -> Result<(), Rejection> {
-    match image.topic(name) {
-        Some(_) => Err(Rejection::new(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists."))),
-        None => Ok(()),
-    }
 }
 
 /// Returns the items that appear more than once.

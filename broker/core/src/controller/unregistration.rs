@@ -5,7 +5,7 @@ use highwater_protocol::message::{UnregisterBrokerRequest, UnregisterBrokerRespo
 use uuid::Uuid;
 
 use super::change::{Change, Kind};
-use super::error_fields;
+use super::errors::error_fields;
 use super::image::Image;
 use crate::rejection::Rejection;
 

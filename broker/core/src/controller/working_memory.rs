@@ -11,12 +11,13 @@ use highwater_protocol::message::{
     CreateTopicsRequest, DeleteAclsRequest, DeleteTopicsRequest, IncrementalAlterConfigsRequest,
 };
 
-use super::features::FORMATS;
 use super::image::{Image, ResourceType};
+use super::limits::MESSAGE_BYTES;
 use super::placement::MAX_PARTITIONS_PER_REQUEST;
+use super::requests::Request;
 use super::room::ITEM_BYTES;
-use super::security::acls;
-use super::{MESSAGE_BYTES, Request};
+use super::security::acl_edits;
+use super::supported::FORMATS;
 use crate::config::Settings;
 
 /// An item of a request, with its change and its result.
@@ -162,7 +163,7 @@ fn acl_deletion_bytes(image: &Image, request: &DeleteAclsRequest) -> usize {
 
     // A leader of an older release deletes them all at once.
     if has_older_node(image) {
-        bytes += acls::deletion_bytes(image, request);
+        bytes += acl_edits::deletion_bytes(image, request);
     }
     bytes
 }

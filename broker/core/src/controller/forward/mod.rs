@@ -7,8 +7,9 @@
 //! what they hold: Kafka's messages, UUIDs and types of the image.
 
 pub(super) mod envelope;
-mod error;
+pub(super) mod error;
 pub(super) mod kafka;
+pub(super) mod payload;
 pub(super) mod reply;
 mod request;
 #[cfg(test)]
@@ -20,8 +21,9 @@ use uuid::Uuid;
 
 use self::envelope::Envelope;
 pub use self::error::ForwardError;
-pub(super) use self::request::{Forward, Receiver};
-use super::{Reply, Request};
+use self::payload::Receiver;
+use super::reply::Reply;
+use super::requests::Request;
 use crate::config::Settings;
 
 /// Encodes a request.

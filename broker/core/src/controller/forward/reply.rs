@@ -5,9 +5,11 @@ use prost::Message;
 use uuid::Uuid;
 
 use super::error::ForwardError;
-use crate::controller::Reply;
 use crate::controller::change::PartitionChange;
-use crate::controller::image::{Partition, uuid_of};
+use crate::controller::image::Partition;
+use crate::controller::registration::Registered;
+use crate::controller::uuids::uuid_of;
+use crate::rejection::Rejection;
 
 #[derive(Clone, PartialEq, Message)]
 struct JoinedCluster {
@@ -29,17 +31,17 @@ pub(in crate::controller) fn encode_registered(cluster_id: Uuid, controllers: &P
     JoinedCluster { cluster_id: cluster_id.as_bytes().to_vec(), controllers: controllers.as_change() }.encode_to_vec()
 }
 
-pub(in crate::controller) fn decode_registered(payload: &[u8]) -> Result<Reply, ForwardError> {
+pub(in crate::controller) fn decode_registered(payload: &[u8]) -> Result<Registered, ForwardError> {
     let JoinedCluster { cluster_id, controllers } = JoinedCluster::decode(payload)?;
-    Ok(Reply::Registered { cluster_id: uuid_of(&cluster_id), controllers: Partition::from_change(0, controllers) })
+    Ok(Registered { cluster_id: uuid_of(&cluster_id), controllers: Partition::from_change(0, controllers) })
 }
 
 pub(in crate::controller) fn encode_rejected(code: ErrorCode, message: &str) -> Vec<u8> {
     RejectedRequest { code: i32::from(code.number()), message: message.to_owned() }.encode_to_vec()
 }
 
-pub(in crate::controller) fn decode_rejected(payload: &[u8]) -> Result<Reply, ForwardError> {
+pub(in crate::controller) fn decode_rejected(payload: &[u8]) -> Result<Rejection, ForwardError> {
     let RejectedRequest { code, message } = RejectedRequest::decode(payload)?;
     let code = i16::try_from(code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_number);
-    Ok(Reply::Rejected { code, message })
+    Ok(Rejection { code, message })
 }

@@ -4,40 +4,25 @@ use std::sync::Arc;
 
 use highwater_protocol::message::{CreateTopicsRequest, DeleteTopicsRequest, UpdateFeaturesRequest};
 use prost::Message;
-use uuid::Uuid;
 
 use super::error::ForwardError;
 use super::kafka::{read, written};
-use crate::config::Settings;
+use super::payload::{Forward, Receiver};
+use crate::controller::broker::Registration;
 use crate::controller::bucket::ForwardedBucketEdit;
-use crate::controller::change::{BrokerChange, CredentialChange, LogEndChange, SecretChange};
-use crate::controller::image::{Broker, LogEnd, uuid_of};
-use crate::controller::logins::{LoginUpdate, StoredLogin};
+use crate::controller::change::{BrokerChange, LogEndChange};
+use crate::controller::image::{Broker, LogEnd};
+use crate::controller::logins::stored::{LoginUpdate, StoredLogin};
 use crate::controller::operations::Operation;
-use crate::controller::registration::Registration;
 use crate::controller::registry::Edit;
 use crate::controller::restore::Step;
-use crate::controller::security::ClusterSecret;
 use crate::controller::security::credentials::{Credential, CredentialEdit};
-use crate::controller::subscriptions::{DeletedSubscription, Subscription, SubscriptionChange};
+use crate::controller::security::state::ClusterSecret;
+use crate::controller::security::stored::{CredentialChange, SecretChange};
+use crate::controller::subscriptions::state::Subscription;
+use crate::controller::subscriptions::stored::{DeletedSubscription, SubscriptionChange};
+use crate::controller::uuids::uuid_of;
 use crate::controller::{mirrors, requests};
-
-/// How a command travels to the controller's leader.
-pub(in crate::controller) trait Forward: Sized {
-    /// Returns the payload. It leaves out new ids and the settings of this process.
-    fn encode(self) -> Vec<u8>;
-
-    /// Reads the payload, and takes what it leaves out from `receiver`.
-    fn decode(payload: &[u8], receiver: &mut Receiver<'_>) -> Result<Self, ForwardError>;
-}
-
-/// What the node that receives a forwarded command adds to it.
-pub(in crate::controller) struct Receiver<'a> {
-    /// Returns a new id.
-    pub(super) draw_id: &'a mut dyn FnMut() -> Uuid,
-    /// The settings that this process was started with.
-    pub(super) fixed: &'a Arc<Settings>,
-}
 
 /// Implements [`Forward`] for commands that consist of one request of Kafka's protocol.
 macro_rules! forward_as_kafka_message {

@@ -5,16 +5,18 @@ use highwater_protocol::message::CreateTopicsResponse;
 use prost::{Message, Oneof};
 
 use super::access::{self, Access};
+use super::lookup::{CONFLICT, not_found, own_topic};
 use super::members::SourceMembers;
 use super::promotion::{self, Ends, PartitionEnd, Promotion};
+use super::stored::{Mirror, MirrorChange, MirroredTopic, Phase};
 use super::topics::{self, SourceTopics};
-use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, not_found};
 use crate::config::Settings;
 use crate::controller::change::Change;
+use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::security::user_groups;
+use crate::controller::placement::AvoidedNodes;
+use crate::controller::security::user_group_edits;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{AvoidedNodes, rejected};
 use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
@@ -129,7 +131,7 @@ fn changes(
         (Action::Pause(request), Some(mirror)) => pause(image, mirror, &request)?,
         (Action::Promote(request), Some(mirror)) => promotion::begin(image, mirror, &request)?,
         (Action::Access(request), Some(mirror)) => access::changes(image, mirror, request)?,
-        (Action::Members(members), Some(_)) => user_groups::changes(image, members.changes, usize::MAX)?,
+        (Action::Members(members), Some(_)) => user_group_edits::changes(image, members.changes, usize::MAX)?,
         (Action::Topics(request), Some(mirror)) => {
             let (changes, response) = topics::copy(image, mirror, &request, fixed, avoided)?;
             return Ok((changes, Some(response)));
@@ -240,13 +242,4 @@ fn pause(image: &Image, mirror: &Mirror, request: &Pause) -> Result<Vec<Change>,
         }
     }
     Ok(changes)
-}
-
-/// Finds a topic of a mirror.
-pub fn own_topic<'a>(image: &'a Image, mirror: &Mirror, name: &str) -> Result<&'a MirroredTopic, Rejection> {
-    let topic = image.mirrors.topic(name).filter(|topic| topic.mirror == mirror.name);
-    topic.map(AsRef::as_ref).ok_or_else(|| {
-        let message = format!("mirror {0} has no topic {name:.255}: see `highwater mirror status {0}`", mirror.name);
-        Rejection::new(ErrorCode::UnknownTopicOrPartition, message)
-    })
 }

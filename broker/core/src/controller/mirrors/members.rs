@@ -1,14 +1,11 @@
 //! The members of a source's groups of users. A mirror removes only those that were copied from its source.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use highwater_protocol::acl::Acl;
 use highwater_protocol::user_group::GROUP;
 use prost::Message;
 
-use super::{Action, Mirror};
-use crate::controller::image::Image;
-use crate::controller::security::user_groups::MemberChange;
+use super::stored::Mirror;
+use crate::controller::security::stored::MemberChange;
 
 /// The setting of a mirror that asks for groups of users.
 pub const USER_GROUPS: &str = "user-groups";
@@ -32,31 +29,5 @@ impl Mirror {
             return Err(format!("{:?} is a group of users, and the mirror lacks --user-groups", acl.principal));
         }
         acl.check_with_groups()
-    }
-}
-
-impl Action {
-    /// Returns what gives a mirror all these members of its source and no others, unless it has them.
-    pub fn members(image: &Image, mirror: &Mirror, source: &BTreeMap<String, BTreeSet<String>>) -> Option<Self> {
-        let here = &image.security.user_groups;
-        let mut changes = Vec::new();
-        // Removals come first, because they make room.
-        for member in here.members() {
-            let is_on_source = source.get(&member.group).is_some_and(|members| members.contains(&member.principal));
-            if member.source == mirror.source_cluster_id && !is_on_source {
-                changes.push(MemberChange { is_removed: true, ..member });
-            }
-        }
-        for (group, members) in source {
-            for principal in members.iter().filter(|principal| !here.contains(group, principal)) {
-                changes.push(MemberChange {
-                    group: group.clone(),
-                    principal: principal.clone(),
-                    is_removed: false,
-                    source: mirror.source_cluster_id.clone(),
-                });
-            }
-        }
-        (!changes.is_empty()).then_some(Self::Members(SourceMembers { changes }))
     }
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 
-use super::edit::own_topic;
-use super::{CONFLICT, Mirror, MirroredTopic, Phase};
+use super::lookup::{CONFLICT, own_topic};
+use super::stored::{Mirror, MirroredTopic, Phase};
 use crate::controller::change::Change;
-use crate::controller::image::{Image, uuid_of};
+use crate::controller::image::Image;
+use crate::controller::uuids::uuid_of;
 use crate::rejection::Rejection;
 
 /// What to promote.

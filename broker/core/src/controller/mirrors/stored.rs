@@ -1,11 +1,14 @@
 //! Mirrors in the controller's log. Fields may be added, but never changed or removed.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use prost::{Enumeration, Message, Oneof};
+use uuid::Uuid;
 
 use crate::config::Settings;
-use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
+use crate::controller::security::stored::{AclChange, QuotaChange};
+use crate::controller::uuids::uuid_of;
 
 /// A copy of another cluster, which is its source.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -133,26 +136,58 @@ pub(in crate::controller) struct AddedChange {
     pub(super) quota: Option<QuotaChange>,
 }
 
-impl From<MirrorChange> for Change {
-    fn from(change: MirrorChange) -> Self {
-        Kind::Mirror(StoredMirrorChange { change: Some(change) }).into()
+impl Mirror {
+    /// Returns its id.
+    pub fn uuid(&self) -> Uuid {
+        uuid_of(&self.id)
+    }
+
+    /// Returns a number that a mirror of the same source in another cluster does not have.
+    pub(in crate::controller) fn random_number(&self) -> u64 {
+        self.uuid().as_u64_pair().1
+    }
+
+    /// Whether it has the address of a registry, and is not promoted yet.
+    pub fn copies_schemas(&self) -> bool {
+        !self.is_promoted && self.settings.contains_key("registry")
     }
 }
 
-impl From<Mirror> for Change {
-    fn from(mirror: Mirror) -> Self {
-        MirrorChange::Mirror(Box::new(mirror)).into()
+impl MirroredTopic {
+    /// Returns the id of the local topic.
+    pub fn uuid(&self) -> Uuid {
+        uuid_of(&self.id)
     }
-}
 
-impl From<MirroredTopic> for Change {
-    fn from(topic: MirroredTopic) -> Self {
-        MirrorChange::Topic(Box::new(topic)).into()
+    /// Returns the id of the source's topic. It is nil if the source has no topic ids.
+    pub fn source_uuid(&self) -> Uuid {
+        uuid_of(&self.source_id)
     }
-}
 
-impl From<AddedChange> for Change {
-    fn from(change: AddedChange) -> Self {
-        MirrorChange::Added(Box::new(change)).into()
+    /// Returns where a group continues that is at `offset` in the source. `local` is from the local log start to the high
+    /// watermark, as read before this image: records above the copied end are not those of the source (mirror rule 9).
+    /// Returns `None` while that end is unknown.
+    pub fn copied_offset(&self, partition: i32, offset: i64, local: RangeInclusive<i64>) -> Option<i64> {
+        let offset = offset.max(*local.start()).min(*local.end());
+        if planted!(CopiedOffsetNotCapped) {
+            return Some(offset);
+        }
+        if self.is_copied() { Some(offset) } else { self.end(partition).map(|end| offset.min(end)) }
+    }
+
+    /// Returns the offset at which a partition was promoted, once it has reported that.
+    pub fn end(&self, partition: i32) -> Option<i64> {
+        self.ends.get(usize::try_from(partition).ok()?).copied().filter(|end| *end >= 0)
+    }
+
+    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says nothing
+    /// about how far the copy has come.
+    pub fn is_copied(&self) -> bool {
+        matches!(self.phase(), Phase::Copying | Phase::Paused)
+    }
+
+    /// Whether only its name is left, so that it is not copied again.
+    pub(super) fn is_deleted(&self) -> bool {
+        self.id.is_empty()
     }
 }

@@ -7,13 +7,16 @@ use highwater_protocol::message::create_topics_request::{CreatableTopic, Creatab
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use prost::Message;
 
-use super::{Mirror, MirroredTopic};
+use super::stored::{Mirror, MirroredTopic};
 use crate::config::Settings;
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::{Image, ResourceType, uuid_of};
+use crate::controller::creation::{self, check_name};
+use crate::controller::errors::error_fields;
+use crate::controller::image::{Image, ResourceType};
 use crate::controller::placement::{AvoidedNodes, Placement};
-use crate::controller::topics::{check_name, duplicates};
-use crate::controller::{configs, create_partitions, creation, error_fields};
+use crate::controller::topics::duplicates;
+use crate::controller::uuids::uuid_of;
+use crate::controller::{configs, create_partitions};
 use crate::rejection::Rejection;
 
 /// Most topics in one edit.

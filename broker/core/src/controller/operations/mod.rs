@@ -3,38 +3,28 @@
 //! An operation only stores what is wanted. The controller's leader then sends [`Operation::Continue`] until nothing is left to
 //! do, so an operation survives the loss of any node, and of the client that asked for it.
 
+mod arguments;
+mod errors;
 mod moves;
 mod nodes;
 mod planner;
+mod removals;
+pub(super) mod state;
+pub(super) mod stored;
 mod voters;
 
-use std::collections::{BTreeMap, BTreeSet};
+use prost::Oneof;
 
-use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::PartitionId;
-use prost::{Message, Oneof};
-
-pub use self::moves::Move;
-pub use self::nodes::{Mode, NodeEntry, check_drain, peer_addresses};
+pub use self::arguments::{NodeAddress, Observation, Plan, Removal};
+pub use self::nodes::{check_drain, peer_addresses};
 pub(super) use self::nodes::{check_registration, registered};
 pub use self::planner::{Usage, plan_balance, plan_removal};
+pub use self::state::Operations;
+pub use self::stored::{Mode, Move, NodeEntry};
 pub use self::voters::MAX_VOTERS;
 use super::change::{Change, Kind};
 use super::image::Image;
 use crate::rejection::Rejection;
-
-/// The part of the image that operations keep.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Operations {
-    /// The list of nodes. A node is in it from `cluster add` or from its registration on, and stays after its removal.
-    pub nodes: BTreeMap<i32, NodeEntry>,
-    /// The nodes that vote in the controller's Raft group. Empty if all do.
-    pub voters: BTreeSet<i32>,
-    /// The moves that are waiting or running.
-    pub moves: BTreeMap<PartitionId, Move>,
-    /// Whether a node has joined since the last balance.
-    pub wants_balance: bool,
-}
 
 /// A request to the controller.
 #[derive(Clone, PartialEq, Oneof)]
@@ -60,53 +50,6 @@ pub enum Operation {
     /// Take the next steps.
     #[prost(message, tag = "7")]
     Continue(Observation),
-}
-
-/// A node, and its address for other nodes.
-#[derive(Clone, PartialEq, Message)]
-pub struct NodeAddress {
-    /// Node id.
-    #[prost(int32, tag = "1")]
-    pub node_id: i32,
-    /// HOST:PORT.
-    #[prost(string, tag = "2")]
-    pub address: String,
-}
-
-/// A node to remove.
-#[derive(Clone, PartialEq, Message)]
-pub struct Removal {
-    /// Node id.
-    #[prost(int32, tag = "1")]
-    pub node_id: i32,
-    /// The moves that take its replicas.
-    #[prost(message, repeated, tag = "2")]
-    pub moves: Vec<Move>,
-}
-
-/// The moves of a balance.
-#[derive(Clone, PartialEq, Message)]
-pub struct Plan {
-    /// At most one for each partition.
-    #[prost(message, repeated, tag = "1")]
-    pub moves: Vec<Move>,
-}
-
-/// What the controller's leader knows beyond the image.
-#[derive(Clone, PartialEq, Message)]
-pub struct Observation {
-    /// The nodes that vote in the controller's Raft group. Empty unless each of them knows that these are the voters.
-    #[prost(int32, repeated, tag = "1")]
-    pub voters: Vec<i32>,
-    /// The nodes that it does not hear from.
-    #[prost(int32, repeated, tag = "2")]
-    pub silent: Vec<i32>,
-    /// Those, and the nodes that have announced their stop.
-    #[prost(int32, repeated, tag = "3")]
-    pub absent: Vec<i32>,
-    /// The nodes whose memory fits no further replica.
-    #[prost(int32, repeated, tag = "4")]
-    pub without_memory: Vec<i32>,
 }
 
 impl Operation {
@@ -147,57 +90,10 @@ impl Operation {
                 let voters = voters::changes(image);
                 let mut rest = moves::next(image, &[&seen.absent[..], &seen.without_memory].concat());
                 if voters.is_empty() && rest.is_empty() {
-                    rest = nodes::continue_removals(image, seen);
+                    rest = removals::continue_removals(image, seen);
                 }
                 Ok([voters, rest].concat())
             }
         }
-    }
-}
-
-impl Operations {
-    /// Returns what a node may be used for.
-    pub fn mode(&self, node_id: i32) -> Mode {
-        self.nodes.get(&node_id).map_or(Mode::Active, NodeEntry::mode)
-    }
-
-    pub(super) fn fold(&mut self, change: Kind) {
-        match change {
-            Kind::Node(node) => drop(self.nodes.insert(node.node_id, node)),
-            Kind::NodeForgotten(node_id) => drop(self.nodes.remove(&node_id)),
-            Kind::Voters(voters) => self.voters = voters.node_ids.into_iter().collect(),
-            Kind::Move(planned) => drop(self.moves.insert(planned.partition_id(), planned)),
-            Kind::MoveEnded(planned) => drop(self.moves.remove(&planned.partition_id())),
-            Kind::WantsBalance(wants) => self.wants_balance = wants,
-            _ => unreachable!("the image folds all other changes"),
-        }
-    }
-
-    /// Returns the changes that turn an empty state into this one.
-    pub(super) fn as_changes(&self) -> impl Iterator<Item = Change> {
-        let mut changes = Vec::new();
-        changes.extend(self.nodes.values().cloned().map(Kind::Node));
-        changes.extend(self.moves.values().cloned().map(Kind::Move));
-        if !self.voters.is_empty() {
-            changes.push(Kind::voters(self.voters.iter().copied()));
-        }
-        if self.wants_balance {
-            changes.push(Kind::WantsBalance(true));
-        }
-        changes.into_iter().map(Change::from)
-    }
-}
-
-fn invalid<T>(message: String) -> Result<T, Rejection> {
-    Err(Rejection::new(ErrorCode::InvalidRequest, message))
-}
-
-/// Names the first few of a list.
-fn named(all: &[String]) -> String {
-    const NAMED: usize = 3;
-    let first = all[..all.len().min(NAMED)].join(", ");
-    match all.len().saturating_sub(NAMED) {
-        0 => first,
-        more => format!("{first} and {more} more"),
     }
 }

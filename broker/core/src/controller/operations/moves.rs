@@ -10,11 +10,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::ids::PartitionId;
-use prost::Message;
 
-use super::Mode;
+use super::stored::{Mode, Move};
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::{Image, Partition, uuid_of};
+use crate::controller::image::{Image, Partition};
 
 /// Limit of running moves that copy to one node.
 const MOVES_PER_NODE: usize = 16;
@@ -22,26 +21,6 @@ const MOVES_PER_NODE: usize = 16;
 const LARGE_MOVES_PER_NODE: usize = 2;
 /// A move is large from this size on.
 const LARGE_BYTES: u64 = 16 << 20;
-
-/// A planned move of a partition, as the controller's log stores it.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct Move {
-    /// Topic id.
-    #[prost(bytes = "vec", tag = "1")]
-    pub topic_id: Vec<u8>,
-    /// Partition number.
-    #[prost(int32, tag = "2")]
-    pub partition: i32,
-    /// The nodes that had the replicas when the move was planned, the preferred leader first.
-    #[prost(int32, repeated, tag = "3")]
-    pub from: Vec<i32>,
-    /// The nodes that have them afterwards.
-    #[prost(int32, repeated, tag = "4")]
-    pub to: Vec<i32>,
-    /// Size of one replica when the move was planned.
-    #[prost(uint64, tag = "5")]
-    pub replica_bytes: u64,
-}
 
 enum MoveProgress<'a> {
     Waiting(&'a Partition),
@@ -51,16 +30,6 @@ enum MoveProgress<'a> {
 }
 
 impl Move {
-    /// Returns the partition.
-    pub fn partition_id(&self) -> PartitionId {
-        (uuid_of(&self.topic_id), self.partition)
-    }
-
-    /// Returns the nodes that get a new replica. There are none if only the preferred leader changes.
-    pub fn receivers(&self) -> impl Iterator<Item = i32> {
-        self.to.iter().copied().filter(|node_id| !self.from.contains(node_id))
-    }
-
     /// Whether it has not started yet.
     pub fn is_waiting(&self, image: &Image) -> bool {
         matches!(self.progress(image), MoveProgress::Waiting(_))

@@ -4,56 +4,21 @@ use std::collections::BTreeMap;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::PartitionId;
-use prost::{Enumeration, Message};
 use uuid::Uuid;
 
-use super::planner::{Usage, plan_evacuation};
-use super::{NodeAddress, Observation, invalid, moves, named};
+use super::arguments::NodeAddress;
+use super::errors::{invalid, named};
+use super::stored::{Mode, NodeEntry};
+use super::voters::MAX_VOTERS;
+use crate::controller::broker::Registration;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Broker, Image};
-use crate::controller::registration::Registration;
 use crate::rejection::Rejection;
 
 /// Number of earlier addresses that are kept for a node.
 const FORMER_ADDRESSES: usize = 8;
 /// Limit of nodes in the list, without the removed ones. Every node connects to each of them.
 const MAX_NODES: usize = 1000;
-
-/// What a node may be used for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
-#[repr(i32)]
-pub enum Mode {
-    /// Everything.
-    Active = 0,
-    /// The node keeps its replicas, but leads none, and gets new ones only if there are too few other nodes.
-    Drained = 1,
-    /// The node's replicas are moving to other nodes.
-    Leaving = 2,
-    /// The node has no replicas left. It still follows the controller's log, to learn that it has to stop.
-    Stopping = 3,
-    /// The node is not part of the cluster, even if `cluster.nodes` names it.
-    Removed = 4,
-}
-
-/// A node in the list, as the controller's log stores it.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct NodeEntry {
-    /// Node id.
-    #[prost(int32, tag = "1")]
-    pub node_id: i32,
-    /// HOST:PORT for other nodes. Empty if it is not known.
-    #[prost(string, tag = "2")]
-    pub address: String,
-    /// Earlier addresses, which `cluster.nodes` of other nodes may still have.
-    #[prost(string, repeated, tag = "3")]
-    pub former_addresses: Vec<String>,
-    /// Its [`Mode`].
-    #[prost(enumeration = "Mode", tag = "4")]
-    pub mode: i32,
-    /// The data directory that was removed. A later node with the same id reads this entry in the log, too.
-    #[prost(bytes = "vec", tag = "5")]
-    pub removed_directory: Vec<u8>,
-}
 
 impl NodeEntry {
     fn of(image: &Image, node_id: i32) -> Self {
@@ -66,15 +31,6 @@ impl NodeEntry {
         self.former_addresses.retain(|former| former != address && !former.is_empty());
         self.former_addresses.truncate(FORMER_ADDRESSES);
         self
-    }
-
-    fn with_mode(self, mode: Mode) -> Self {
-        Self { mode: mode.into(), ..self }
-    }
-
-    /// Whether the cluster has removed the node, or has nothing left to do with it.
-    pub fn is_removed(&self) -> bool {
-        matches!(self.mode(), Mode::Stopping | Mode::Removed)
     }
 
     /// Returns the change that stores this entry, unless the image has it.
@@ -286,7 +242,7 @@ pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejecti
     if others.is_empty() {
         return invalid(format!("node {node_id} is the last node of the cluster"));
     }
-    if alive * 2 <= others.len().min(super::MAX_VOTERS) {
+    if alive * 2 <= others.len().min(MAX_VOTERS) {
         return invalid(format!(
             "without node {node_id}, only {alive} of {} nodes would be alive, which is no majority for the controller: first start or remove the nodes that are down",
             others.len()
@@ -319,51 +275,6 @@ pub(super) fn cancel_removals(image: &Image) -> Vec<Change> {
     in_mode(image, Mode::Leaving).flat_map(|node| node.clone().with_mode(Mode::Active).changes(image)).collect()
 }
 
-fn in_mode(image: &Image, mode: Mode) -> impl Iterator<Item = &NodeEntry> {
+pub(super) fn in_mode(image: &Image, mode: Mode) -> impl Iterator<Item = &NodeEntry> {
     image.operations.nodes.values().filter(move |node| node.mode() == mode)
-}
-
-/// Takes the next step for nodes that are being removed.
-pub(super) fn continue_removals(image: &Image, seen: &Observation) -> Vec<Change> {
-    let Some(group) = &image.controllers else { return Vec::new() };
-    let mut changes = Vec::new();
-    let stopped: Vec<&NodeEntry> =
-        in_mode(image, Mode::Stopping).filter(|node| seen.silent.contains(&node.node_id)).collect();
-    if !stopped.is_empty() {
-        let others: Vec<i32> =
-            group.nodes().filter(|other| stopped.iter().all(|node| node.node_id != *other)).collect();
-        // No replica joins, so no number is used.
-        let mut next_replica = image.next_replica;
-        changes.push(group.moved_to(&others, &mut next_replica).changed(Uuid::nil()));
-        for node in stopped {
-            changes.push(Kind::Node(node.clone().with_mode(Mode::Removed)).into());
-        }
-    }
-    if in_mode(image, Mode::Leaving).next().is_none() {
-        return changes;
-    }
-
-    let voters = image.controller_voters();
-    let has_voters = seen.voters.len() == voters.len() && seen.voters.iter().all(|voter| voters.contains(voter));
-    for node in in_mode(image, Mode::Leaving) {
-        if !has_voters || voters.contains(&node.node_id) {
-            continue;
-        }
-        if image.partitions().any(|partition| partition.needs_node(node.node_id)) {
-            continue;
-        }
-        let directory = image.brokers.get(&node.node_id).map(|broker| broker.directory_id.as_bytes().to_vec());
-        let node = NodeEntry { removed_directory: directory.unwrap_or_default(), ..node.clone() };
-        changes.push(Kind::BrokerRemoved(node.node_id).into());
-        changes.push(Kind::Node(node.with_mode(Mode::Stopping)).into());
-    }
-
-    // Replicas that the plan did not know: a topic was created meanwhile, or a move was cancelled.
-    if image.operations.moves.is_empty() {
-        let mut usage = Usage::unknown(image);
-        usage.leave_out(&seen.absent);
-        let moves = plan_evacuation(image, &usage);
-        changes.extend(moves::replace_waiting(image, &moves));
-    }
-    changes
 }

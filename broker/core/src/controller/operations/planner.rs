@@ -16,7 +16,9 @@ use std::collections::BTreeMap;
 
 use highwater_protocol::ids::PartitionId;
 
-use super::{Mode, Move, invalid, named, nodes};
+use super::errors::{invalid, named};
+use super::nodes;
+use super::stored::{Mode, Move};
 use crate::controller::image::{Broker, Image, Partition, Topic};
 use crate::rejection::Rejection;
 

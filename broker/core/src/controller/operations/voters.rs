@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Mode;
+use super::stored::Mode;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
 

@@ -5,11 +5,11 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::Amount;
 use highwater_protocol::message::AlterLimitsRequest;
 
-use super::PrefixLimits;
 use super::bound::Bound;
+use super::stored::PrefixLimits;
 use crate::controller::change::{Change, Kind};
+use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::rejected;
 use crate::controller::room::Room;
 use crate::controller::topics::{check_topic_name, duplicates};
 use crate::rejection::Rejection;

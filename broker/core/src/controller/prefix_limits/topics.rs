@@ -5,19 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::{Amount, REPLICAS};
 
-use super::PrefixLimits;
 use super::bound::Bound;
-use crate::config::Settings;
+use super::stored::PrefixLimits;
 use crate::config::describe::ResourceSettings;
-use crate::config::table;
-use crate::config::topic::TopicConfig;
+use crate::config::{Settings, table};
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::rejection::Rejection;
-
-/// Minimum number of segments in each partition of a topic that uses the whole disk limit of its prefix.
-const SEGMENTS_AT_LIMIT: u64 = 16;
-/// The lowest value of `segment.bytes`.
-const LEAST_SEGMENT_BYTES: u64 = 1 << 20;
 
 /// The partitions of the prefixes to which one request has added some.
 #[derive(Default)]
@@ -87,18 +80,6 @@ impl Image {
             values_in_force(self, name, self.settings(ResourceType::Topic, &topic.name), fixed)
         };
         values.iter().all(|value| limits.check(name, value, "").is_ok())
-    }
-
-    /// Adds the limits of the disk to the settings of a topic, so that a produce need not search for them.
-    pub(in crate::controller) fn add_disk_limits(&self, topic: &str, config: &mut TopicConfig) {
-        config.disk_limits = self.limits.of_topic(topic).filter_map(PrefixLimits::disk).collect();
-        let Some(lowest_bytes) = config.disk_limits.iter().map(|limit| limit.bytes).min() else { return };
-        let Some(topic) = self.topic(topic) else { return };
-
-        // Whole segments are the cheapest to free, and compaction takes only sealed ones.
-        let replicas: u64 = topic.partitions.iter().map(|partition| partition.replicas.len() as u64).sum();
-        let segment_bytes = lowest_bytes / replicas.max(1) / SEGMENTS_AT_LIMIT;
-        config.segment_bytes = config.segment_bytes.min(segment_bytes.max(LEAST_SEGMENT_BYTES));
     }
 }
 

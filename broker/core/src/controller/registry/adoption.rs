@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 
-use super::change::{NewVersion, RegistryStep};
-use super::{Definition, Registry, SubjectName, VersionName};
+use super::name::{SubjectName, VersionName};
+use super::schema::Definition;
+use super::state::Registry;
+use super::stored::{NewVersion, RegistryStep};
 use crate::config::schema::DEFAULT_CONTEXT;
 use crate::controller::change::Change;
-use crate::controller::prefix_limits::Limits;
+use crate::controller::prefix_limits::state::Limits;
 
 /// What a topic needs of another registry.
 #[derive(Default)]

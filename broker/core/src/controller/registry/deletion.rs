@@ -1,19 +1,10 @@
 //! Deleting versions: soft at first, so that records can still be read, and then for good.
 
-use prost::Message;
-
-use super::{Code, Mode, Registry, RegistryError, SubjectName, Version};
-
-/// Versions of one subject to delete.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct Deletion {
-    /// Their numbers, sorted.
-    #[prost(int32, repeated, tag = "1")]
-    pub numbers: Vec<i32>,
-    /// Whether to remove them. Otherwise they are soft-deleted.
-    #[prost(bool, tag = "2")]
-    pub is_permanent: bool,
-}
+use super::error::{Code, RegistryError};
+use super::name::SubjectName;
+use super::settings::Mode;
+use super::state::{Registry, Version};
+use super::stored::Deletion;
 
 impl Registry {
     /// Returns the deletion of all versions of a subject.

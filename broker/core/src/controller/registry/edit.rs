@@ -4,12 +4,17 @@
 use highwater_protocol::error_code::ErrorCode;
 use prost::{Message, Oneof};
 
-use super::change::{NewSettings, NewVersion, RegistryStep};
+use super::error::{Code, RegistryError};
+use super::name::SubjectName;
+use super::schema::Definition;
+use super::settings::{Mode, SubjectSettings};
+use super::state::{Registry, Version};
+use super::stored::{Deletion, NewSettings, NewVersion, RegistryStep};
 use super::usage::MAX_REFILLS;
-use super::{Code, Definition, Deletion, Mode, Registry, RegistryError, SubjectName, SubjectSettings, Version};
 use crate::controller::change::Change;
-use crate::controller::error_fields;
+use crate::controller::errors::error_fields;
 use crate::controller::image::Image;
+use crate::controller::prefix_limits::state::Limits;
 use crate::rejection::Rejection;
 
 /// Most versions of a subject, soft-deleted ones included.
@@ -338,6 +343,14 @@ impl Registry {
             }
         }
         Ok(())
+    }
+
+    /// Checks that the prefixes of a subject have room for an edit.
+    pub fn check_limits(&self, edit: &Edit, limits: &Limits) -> Result<(), RegistryError> {
+        match self.step(edit)? {
+            Some(step) => self.check_step(&edit.subject, &step, limits),
+            None => Ok(()),
+        }
     }
 }
 

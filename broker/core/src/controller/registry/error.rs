@@ -1,7 +1,5 @@
 //! Errors of the registry, with the numbers of its REST API.
 
-use super::SubjectName;
-
 /// Why a request to the registry fails.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{message}")]
@@ -58,11 +56,6 @@ impl RegistryError {
     /// Makes an error.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
-    }
-
-    /// The error for a subject without versions.
-    pub fn no_subject(subject: &SubjectName) -> Self {
-        Self::new(Code::NoSubject, format!("subject {subject} does not exist: see `highwater schema list`"))
     }
 
     /// Whether the same request may succeed later, without anybody changing the registry.

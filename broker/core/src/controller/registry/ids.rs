@@ -1,8 +1,9 @@
 //! Keeps new ids clear of those that were given out elsewhere: by lost nodes, by the source of a mirror, or by another cluster that
 //! was restored from the same backup.
 
-use super::change::RegistryStep;
-use super::{Registry, SubjectName};
+use super::name::SubjectName;
+use super::state::Registry;
+use super::stored::RegistryStep;
 use crate::controller::change::Change;
 
 /// More ids than anybody gives out unnoticed.

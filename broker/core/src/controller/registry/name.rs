@@ -4,7 +4,7 @@ use std::fmt;
 
 use prost::Message;
 
-use super::{Code, RegistryError};
+use super::error::{Code, RegistryError};
 use crate::config::schema::{DEFAULT_CONTEXT, parse_context};
 
 /// Has no subjects. Its settings are the defaults of all contexts.
@@ -124,6 +124,13 @@ impl fmt::Display for SubjectName {
 impl fmt::Display for VersionName {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "version {} of {}", self.number, self.subject)
+    }
+}
+
+impl RegistryError {
+    /// The error for a subject without versions.
+    pub fn no_subject(subject: &SubjectName) -> Self {
+        Self::new(Code::NoSubject, format!("subject {subject} does not exist: see `highwater schema list`"))
     }
 }
 

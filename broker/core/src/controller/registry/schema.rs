@@ -3,8 +3,8 @@
 use prost::Message;
 use uuid::Uuid;
 
-use super::VersionName;
-use crate::controller::image::uuid_of;
+use super::name::VersionName;
+use crate::controller::uuids::uuid_of;
 
 /// All that an id stands for.
 #[derive(Clone, PartialEq, Eq, Message)]

@@ -5,10 +5,13 @@
 use highwater_protocol::limit::Amount;
 use prost::Message;
 
-use super::change::{RegistryStep, entry_bytes};
-use super::{Code, Deletion, Edit, Registry, RegistryError, SubjectName};
+use super::error::{Code, RegistryError};
+use super::fold::entry_bytes;
+use super::name::SubjectName;
+use super::state::Registry;
+use super::stored::{Deletion, RegistryStep};
 use crate::controller::change::{Change, Kind};
-use crate::controller::prefix_limits::Limits;
+use crate::controller::prefix_limits::state::Limits;
 
 /// How many times a prefix or the registry may fill and empty its room. Without an end, it could fill all disks with the controller's log.
 pub(super) const MAX_REFILLS: u64 = 100;
@@ -25,14 +28,6 @@ impl Registry {
             }
         }
         bytes
-    }
-
-    /// Checks that the prefixes of a subject have room for an edit.
-    pub fn check_limits(&self, edit: &Edit, limits: &Limits) -> Result<(), RegistryError> {
-        match self.step(edit)? {
-            Some(step) => self.check_step(&edit.subject, &step, limits),
-            None => Ok(()),
-        }
     }
 
     pub(super) fn check_step(
@@ -87,12 +82,6 @@ impl Registry {
             changes.push(Kind::Limits(counted).into());
         }
         changes
-    }
-
-    /// Returns what a subject counts without its schemas. Settings count only while it has no version.
-    pub(super) fn bytes_of_entries(&self, name: &SubjectName) -> u64 {
-        let entries = self.subjects.get(name).map_or(0, |subject| subject.versions.size().max(1));
-        (entries * entry_bytes(name)) as u64
     }
 
     /// Unlike [`Self::contexts`], this includes those with only settings.

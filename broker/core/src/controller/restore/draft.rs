@@ -19,20 +19,23 @@ use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 use super::steps::{Begin, LostPartition, Schemas, SkipIds, Step, StepAction};
-use super::{Phase, RestoreState};
+use super::stored::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
 use crate::controller::backup::SavedTopic;
-use crate::controller::bucket::{Beginnings, BucketChange, Origins, StoredBucketChange, remember_deleted};
+use crate::controller::bucket::remember_deleted;
+use crate::controller::bucket::stored::{Beginnings, BucketChange, Origins, StoredBucketChange};
 use crate::controller::change::{Change, ConfigChange, Kind};
-use crate::controller::findings::KeptFindings;
-use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
-use crate::controller::mirrors::{MirrorChange, StoredMirrorChange};
+use crate::controller::creation::{self, check_name};
+use crate::controller::findings::stored::KeptFindings;
+use crate::controller::image::{Image, ResourceType, Topic};
+use crate::controller::mirrors::stored::{MirrorChange, StoredMirrorChange};
 use crate::controller::placement::{AvoidedNodes, Placement};
-use crate::controller::security::{acls, quotas, user_groups};
-use crate::controller::subscriptions::{self, Subscription};
-use crate::controller::topics::{check_name, is_internal};
-use crate::controller::{configs, creation, prefix_limits, recovery};
+use crate::controller::security::{acl_edits, quota_edits, user_group_edits};
+use crate::controller::subscriptions::state::Subscription;
+use crate::controller::topics::is_internal;
+use crate::controller::uuids::uuid_of;
+use crate::controller::{configs, prefix_limits, recovery, subscriptions};
 use crate::rejection::Rejection;
 
 /// The old cluster may have given out this many producer ids after its last backup.
@@ -141,9 +144,11 @@ impl<'a> RestoreDraft<'a> {
         let image = &self.image;
         let (what, checked) = match change.kind.ok_or_else(newer_release)? {
             // Leaving out a DENY would open something.
-            Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acls::restore(image, &acl)?)),
-            Kind::GroupMember(member) => (String::new(), Ok(user_groups::changes(image, vec![member], usize::MAX)?)),
-            Kind::Quota(quota) => (format!("a quota {}", quota.key), quotas::restore(image, quota)),
+            Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acl_edits::restore(image, &acl)?)),
+            Kind::GroupMember(member) => {
+                (String::new(), Ok(user_group_edits::changes(image, vec![member], usize::MAX)?))
+            }
+            Kind::Quota(quota) => (format!("a quota {}", quota.key), quota_edits::restore(image, quota)),
             Kind::Limits(limits) => (format!("the limits of {}", limits.prefix), prefix_limits::restore(image, limits)),
             Kind::Config(config) => {
                 let resource = if config.resource.is_empty() { "the cluster" } else { &config.resource };

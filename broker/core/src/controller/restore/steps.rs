@@ -4,11 +4,11 @@ use prost::{Message, Oneof};
 use uuid::Uuid;
 
 use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
-use crate::controller::bucket::{Beginning, BucketChange};
+use crate::controller::bucket::stored::{Beginning, BucketChange};
 use crate::controller::change::{Change, Command, Kind};
-use crate::controller::findings::{KeptFinding, KeptFindings};
+use crate::controller::findings::stored::{KeptFinding, KeptFindings};
 use crate::controller::registry::{AdoptedVersion, Adoption};
-use crate::controller::subscriptions::Subscription;
+use crate::controller::subscriptions::state::Subscription;
 
 /// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
 const STEP_BYTES: usize = 64 * 1024;

@@ -6,10 +6,10 @@ use super::{Phase, Step};
 use crate::config::Settings;
 use crate::controller::backup::{SavedState, SavedTopic};
 use crate::controller::bucket::Beginning;
-use crate::controller::change::{BrokerChange, Change, FeatureChange, Kind, SecretChange};
-use crate::controller::features::FORMATS;
+use crate::controller::change::{BrokerChange, Change, FeatureChange, Kind};
 use crate::controller::image::{Image, ResourceType};
-use crate::controller::security::user_groups::MemberChange;
+use crate::controller::security::stored::{MemberChange, SecretChange};
+use crate::controller::supported::FORMATS;
 
 const SOURCE: Uuid = Uuid::from_u128(7);
 const RUN: u64 = 42;

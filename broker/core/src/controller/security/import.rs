@@ -9,15 +9,16 @@ use highwater_protocol::message::import_users_response::ImportUsersResult;
 use highwater_protocol::message::{ImportUsersRequest, ImportUsersResponse};
 use highwater_protocol::scram::ImportOutcome;
 
-use super::super::change::Change;
-use super::super::error_fields;
-use super::super::image::Image;
-use super::super::room::Room;
-use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism, checked};
+use super::credential_edits::checked;
+use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism};
+use crate::controller::change::Change;
+use crate::controller::errors::error_fields;
+use crate::controller::image::Image;
+use crate::controller::room::Room;
 use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
-pub(in super::super) fn import(
+pub(in crate::controller) fn import(
     image: &Image,
     request: &ImportUsersRequest,
     free_bytes: usize,

@@ -7,7 +7,8 @@ use uuid::Uuid;
 
 use super::endpoint::{SECRET_BYTES, secret_of};
 use super::settings::{SECRET, SECRET_URL, URL, is_public_setting};
-use super::{Subscription, SubscriptionChange};
+use super::state::Subscription;
+use super::stored::SubscriptionChange;
 use crate::rejection::Rejection;
 
 /// Stands in for a secret URL. Nothing is sent there, because it counts as missing.

@@ -8,10 +8,12 @@ use highwater_protocol::subscription::NEW_SECRET;
 use uuid::Uuid;
 
 use super::endpoint::{SECRET_BYTES, secret_of};
+use super::names::{check_name, exists};
 use super::settings::{
     DeliverySettings, HEADERS, SECRET, SECRET_URL, START, URL, normalized, topics_of, url_of, value_of,
 };
-use super::{Owner, OwnerState, Subscription, check_name, exists};
+use super::state::{Owner, Subscription};
+use super::stored::OwnerState;
 use crate::config::Settings;
 use crate::controller::image::Image;
 use crate::rejection::Rejection;

@@ -1,6 +1,6 @@
 //! The user with whose rights and quota dead letters are written.
 
-use super::Owner;
+use super::state::Owner;
 use crate::config::Settings;
 
 /// The group setting in which nodes keep the owner. Clients neither see nor set it.

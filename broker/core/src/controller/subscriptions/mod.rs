@@ -8,33 +8,31 @@ mod backup;
 mod edit;
 mod endpoint;
 mod letter_owner;
-mod owner_state;
+mod names;
+pub(super) mod owner_state;
 mod settings;
-mod stored;
+pub(super) mod state;
+pub(super) mod stored;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::net::IpAddr;
+use std::collections::BTreeMap;
 
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::user_group::TokenGroups;
 use uuid::Uuid;
 
 pub use self::edit::{Edit, Edited};
 pub use self::endpoint::{SECRET_BYTES, SigningKey, origin_of};
 pub use self::letter_owner::LETTER_OWNER;
-pub use self::owner_state::OwnerState;
-pub(super) use self::owner_state::pause_those_of;
+pub use self::names::not_found;
+use self::names::{check_name, exists};
 use self::settings::DEAD_LETTER;
 pub use self::settings::{
     DeliverySettings, Exhausted, Order, PayloadFormat, Retry, SECRET_URL, START, SettingValue, URL, is_public_setting,
 };
-pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
+pub use self::state::{Owner, Subscription};
+pub use self::stored::OwnerState;
 use super::change::{Change, Kind};
+use super::errors::rejected;
 use super::image::Image;
-use super::rejected;
-use super::topics::check_topic_name;
-use crate::config::Settings;
 use crate::rejection::Rejection;
 
 /// Most subscriptions of a cluster.
@@ -44,89 +42,9 @@ const SUBSCRIBED_PARTITIONS: usize = 100_000;
 /// The error for a revision that does not follow the stored one. The node makes another from its newer image.
 pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
 
-/// A push subscription. Its name is also the id of its share group.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Subscription {
-    /// The name.
-    pub name: String,
-    /// A subscription that is created again gets a new id.
-    pub id: Uuid,
-    /// Is 1 at creation, and rises by one with each change.
-    pub revision: u64,
-    /// Whether delivery is paused. Only then may its group be reset.
-    pub is_paused: bool,
-    /// The names of its topics, which need not exist.
-    pub topics: Vec<String>,
-    /// The user who last changed the subscription's settings.
-    pub owner: Owner,
-    /// Whether that user was deleted since.
-    pub owner_state: OwnerState,
-    /// Where the queues begin, by topic id and partition. All others begin at 0.
-    pub starts: BTreeMap<Uuid, Vec<i64>>,
-    /// The settings, or why this release cannot use them.
-    pub settings: Result<DeliverySettings, String>,
-    /// The secret settings that it lacks since a restore. It stays paused until there are none.
-    pub missing: BTreeSet<String>,
-    /// The settings as they were given, secrets included.
-    given: Settings,
-    /// The secret before the current one, and until when it signs too, in ms since 1970.
-    replaced_secret: Option<(String, i64)>,
-}
-
-/// The client whose rights and quotas a subscription has, or the dead letters of a share group.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Owner {
-    /// As in `User:billing`.
-    pub principal: String,
-    /// The address of its request.
-    pub address: IpAddr,
-    /// Whether it had the certificate of a node, which may do everything.
-    pub is_administrator: bool,
-    /// Whether it had a token that may name groups.
-    pub has_token: bool,
-}
-
-impl Owner {
-    /// The nodes would never learn that the provider has changed the user's groups. So none of them allows anything, and each may deny.
-    pub fn token_groups(&self) -> TokenGroups {
-        if self.has_token { TokenGroups::unknown() } else { TokenGroups::default() }
-    }
-}
-
-/// Leaves out the settings, some of which are secret.
-impl fmt::Debug for Subscription {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut fields = to.debug_struct("Subscription");
-        fields.field("name", &self.name).field("id", &self.id).field("revision", &self.revision);
-        fields.field("is_paused", &self.is_paused).field("topics", &self.topics).finish_non_exhaustive()
-    }
-}
-
 impl Subscription {
-    /// Returns the offset at which a queue begins that does not exist yet.
-    pub fn start(&self, topic_id: Uuid, partition: i32) -> i64 {
-        let offsets = self.starts.get(&topic_id).zip(usize::try_from(partition).ok());
-        offsets.and_then(|(offsets, partition)| offsets.get(partition)).copied().unwrap_or(0)
-    }
-
-    /// Returns the key of the replaced secret, and until when it signs too, in ms since 1970.
-    pub fn replaced_key(&self) -> Option<(SigningKey, i64)> {
-        let (secret, until_ms) = self.replaced_secret.as_ref()?;
-        Some((SigningKey::parse(secret).ok()?, *until_ms))
-    }
-
     fn partition_count(&self, image: &Image) -> usize {
         self.topics.iter().filter_map(|name| image.topic(name)).map(|topic| topic.partitions.len()).sum()
-    }
-
-    /// Returns the value in force of a setting that is not secret.
-    pub fn setting(&self, name: &str) -> Option<&str> {
-        if is_public_setting(name) { settings::value_of(&self.given, name) } else { None }
-    }
-
-    /// Returns all settings in force, without the values of secret ones.
-    pub fn describe(&self) -> Vec<SettingValue> {
-        settings::describe(&self.given)
     }
 }
 
@@ -219,30 +137,6 @@ fn check_cycle(image: &Image, new: &Subscription) -> Result<(), Rejection> {
         }
     }
     Ok(())
-}
-
-/// Returns the error for a name that no subscription has.
-pub fn not_found(name: &str) -> Rejection {
-    Rejection::new(
-        ErrorCode::ResourceNotFound,
-        format!("subscription {name:.255} does not exist: see `highwater subscription list`"),
-    )
-}
-
-fn exists(name: &str) -> Rejection {
-    Rejection::new(
-        ErrorCode::DuplicateResource,
-        format!("subscription {name} exists already: alter it, or choose another name"),
-    )
-}
-
-/// A name goes into URLs, metrics and commands, like that of a topic.
-fn check_name(name: &str) -> Result<(), Rejection> {
-    check_topic_name(name).map_err(|_| {
-        let message =
-            format!("{name:.255} is no name for a subscription: use 1 to 249 letters, digits, '.', '_' and '-'");
-        Rejection::new(ErrorCode::InvalidRequest, message)
-    })
 }
 
 /// Stores a new subscription, or the next revision of one.

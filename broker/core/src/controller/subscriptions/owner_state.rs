@@ -1,23 +1,12 @@
 //! What happens to subscriptions when their owner is deleted. Its ACLs stay, so they alone would let the delivery go on.
 
 use highwater_protocol::error_code::ErrorCode;
-use prost::Enumeration;
 
-use super::Subscription;
+use super::state::Subscription;
+use super::stored::OwnerState;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
 use crate::rejection::Rejection;
-
-/// Whether the owner of a subscription was deleted. A missing password does not say so: the user may have a certificate or a token.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
-pub enum OwnerState {
-    /// The user became the owner before `highwater.version` 15.
-    Unknown = 0,
-    /// The owner was not deleted.
-    Present = 1,
-    /// The owner was deleted, which paused the subscription.
-    Deleted = 2,
-}
 
 impl Subscription {
     /// Whether the cluster has a password for its owner.

@@ -1,105 +1,20 @@
-//! What the controller's log says about the registry, and how that is folded. Fields may be added, but never changed or removed.
+//! Folds changes into the registry, and turns the registry back into changes for a snapshot.
 
 use std::sync::Arc;
 
-use prost::{Message, Oneof};
+use prost::Message;
 use rpds::RedBlackTreeSetSync;
 
-use super::{
-    Definition, Deletion, Registry, SchemaContext, StoredSchema, Subject, SubjectName, SubjectSettings, Version,
-    VersionName,
-};
+use super::name::{SubjectName, VersionName};
+use super::schema::Definition;
+use super::settings::SubjectSettings;
+use super::state::{Registry, SchemaContext, StoredSchema, Subject, Version};
+use super::stored::{ContextHistory, Counters, Deletion, NewSettings, NewVersion, RegistryChange, RegistryStep};
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::uuid_of;
-use crate::controller::summary::Summary;
+use crate::controller::uuids::uuid_of;
 
 /// What a version or a setting counts against `registry.max.bytes`, besides the name of its subject.
 const ENTRY_BYTES: usize = 256;
-
-#[derive(Clone, PartialEq, Message)]
-pub(in crate::controller) struct RegistryChange {
-    #[prost(message, required, tag = "1")]
-    subject: SubjectName,
-    #[prost(oneof = "RegistryStep", tags = "2, 3, 4, 5, 6, 7")]
-    step: Option<RegistryStep>,
-}
-
-#[derive(Clone, PartialEq, Oneof)]
-pub(super) enum RegistryStep {
-    #[prost(message, tag = "2")]
-    Version(Box<NewVersion>),
-    #[prost(message, tag = "3")]
-    Deleted(Deletion),
-    #[prost(message, tag = "4")]
-    Settings(NewSettings),
-    #[prost(int32, tag = "5")]
-    IdFloor(i32),
-    /// In snapshots only, which lack what was removed.
-    #[prost(message, tag = "6")]
-    Context(ContextHistory),
-    /// In snapshots only.
-    #[prost(message, tag = "7")]
-    Counters(Counters),
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct NewVersion {
-    #[prost(int32, tag = "1")]
-    pub(super) number: i32,
-    #[prost(int32, tag = "2")]
-    pub(super) id: i32,
-    #[prost(int64, tag = "3")]
-    pub(super) time_ms: i64,
-    /// If the id is new.
-    #[prost(message, optional, tag = "4")]
-    pub(super) definition: Option<Definition>,
-    /// In snapshots and restores only.
-    #[prost(bool, tag = "5")]
-    pub(super) is_deleted: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(super) struct NewSettings {
-    #[prost(message, required, tag = "1")]
-    pub(super) settings: SubjectSettings,
-    /// In snapshots only.
-    #[prost(uint64, optional, tag = "2")]
-    pub(super) revision: Option<u64>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub(super) struct ContextHistory {
-    #[prost(int32, tag = "1")]
-    highest_id: i32,
-    #[prost(int32, repeated, tag = "2")]
-    removed_ids: Vec<i32>,
-    #[prost(bytes = "vec", repeated, tag = "3")]
-    removed_guids: Vec<Vec<u8>>,
-}
-
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(super) struct Counters {
-    #[prost(uint64, tag = "1")]
-    bytes: u64,
-    #[prost(uint64, tag = "2")]
-    epoch: u64,
-}
-
-impl RegistryChange {
-    pub(in crate::controller) fn summary(&self) -> Option<Summary> {
-        let detail = match self.step.as_ref()? {
-            RegistryStep::Version(new) => format!("register version {} with id {}", new.number, new.id),
-            RegistryStep::Settings(_) => "change the settings".to_owned(),
-            _ => return None,
-        };
-        Some(Summary { resource: format!("subject:{}", self.subject), detail })
-    }
-
-    /// Whether it is about no schema and no setting.
-    pub(in crate::controller) fn is_counter(&self) -> bool {
-        matches!(self.step, Some(RegistryStep::IdFloor(_) | RegistryStep::Counters(_)))
-    }
-}
 
 impl RegistryStep {
     pub(super) fn of(self, subject: &SubjectName) -> Change {
@@ -271,6 +186,12 @@ impl Registry {
             self.subjects.remove_mut(name);
         }
         self.bytes += self.bytes_of_entries(name);
+    }
+
+    /// Returns what a subject counts without its schemas. Settings count only while it has no version.
+    pub(super) fn bytes_of_entries(&self, name: &SubjectName) -> u64 {
+        let entries = self.subjects.get(name).map_or(0, |subject| subject.versions.size().max(1));
+        (entries * entry_bytes(name)) as u64
     }
 }
 

@@ -1,12 +1,12 @@
-//! What a restore or a promotion has left behind, and clients will notice. Health shows each until it is cured or dismissed.
+//! Findings in the controller's log. Fields may be added, but never changed or removed.
 
 use prost::Message;
 
-use super::holdings::Holding;
-use super::image::{Image, ResourceType};
+use crate::controller::holdings::Holding;
 
 /// Most findings that are kept, and most bytes of the message of each.
 const KEPT_FINDINGS: usize = 200;
+
 const MESSAGE_BYTES: usize = 1000;
 
 /// One thing that was left behind.
@@ -17,16 +17,16 @@ pub struct KeptFinding {
     pub message: String,
     /// The kind and the name of the thing, if the cluster can tell that it is back.
     #[prost(enumeration = "Holding", optional, tag = "2")]
-    holding: Option<i32>,
+    pub(super) holding: Option<i32>,
     #[prost(string, tag = "3")]
-    name: String,
+    pub(super) name: String,
 }
 
 /// Findings, the oldest first.
 #[derive(Clone, PartialEq, Eq, Message)]
-pub(super) struct KeptFindings {
+pub(in crate::controller) struct KeptFindings {
     #[prost(message, repeated, tag = "1")]
-    pub(super) list: Vec<KeptFinding>,
+    pub(in crate::controller) list: Vec<KeptFinding>,
 }
 
 impl KeptFinding {
@@ -38,27 +38,11 @@ impl KeptFinding {
             name: missing.map(|(_, name)| name.to_owned()).unwrap_or_default(),
         }
     }
-
-    fn is_cured(&self, image: &Image) -> bool {
-        let Some(Ok(holding)) = self.holding.map(Holding::try_from) else { return false };
-        match holding {
-            Holding::Users => image.security.credentials.of_user(&self.name).is_some(),
-            Holding::GroupSettings => !image.settings(ResourceType::Group, &self.name).is_empty(),
-            Holding::Topics => image.topic(&self.name).is_some(),
-            Holding::Subscriptions => {
-                image.subscription(&self.name).is_some_and(|subscription| subscription.missing.is_empty())
-            }
-            Holding::UserGroups => image.security.user_groups.iter().any(|(group, _)| *group == self.name),
-            Holding::Mirrors => image.mirrors.get(&self.name).is_some(),
-            Holding::Limits => image.limits.get(&self.name).is_some(),
-            Holding::Acls | Holding::Quotas | Holding::ClusterSettings | Holding::Schemas | Holding::Offsets => false,
-        }
-    }
 }
 
 impl KeptFindings {
     /// Keeps each finding once. If there are too many, the last one says so.
-    pub(super) fn of(findings: impl IntoIterator<Item = KeptFinding>) -> Self {
+    pub(in crate::controller) fn of(findings: impl IntoIterator<Item = KeptFinding>) -> Self {
         let mut list = Vec::new();
         for finding in findings {
             if list.len() == KEPT_FINDINGS {
@@ -70,12 +54,5 @@ impl KeptFindings {
             }
         }
         Self { list }
-    }
-}
-
-impl Image {
-    /// Returns the findings that are neither cured nor dismissed.
-    pub fn open_findings(&self) -> impl Iterator<Item = &KeptFinding> {
-        self.findings.list.iter().filter(|finding| !finding.is_cured(self))
     }
 }

@@ -1,0 +1,131 @@
+//! The bucket in the controller's log. Fields may be added, but never changed or removed.
+
+use prost::{Message, Oneof};
+
+use crate::config::Settings;
+use crate::controller::uptime::Uptime;
+
+/// The present history. A new one begins whenever a log has gone back, so that its backups replace none that have more.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct History {
+    /// Its number. The first is 0.
+    #[prost(uint32, tag = "1")]
+    pub number: u32,
+    /// The sequence number of the last backup of the state. It is committed first, so a controller that lacks it has gone back.
+    #[prost(uint64, tag = "2")]
+    pub saved_state: u64,
+}
+
+/// The tokens that tell this cluster from a copy of its disks.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Owner {
+    /// The bucket in which `owner` was created.
+    #[prost(string, tag = "1")]
+    pub url: String,
+    /// The last tokens, the newest last.
+    #[prost(fixed64, repeated, tag = "2")]
+    pub tokens: Vec<u64>,
+    /// `owner` may be created if it is missing.
+    #[prost(bool, tag = "3")]
+    pub is_new: bool,
+    /// `owner` is to be written whatever it holds, also in the folders of the origins.
+    #[prost(bool, tag = "4")]
+    pub takes_over: bool,
+    /// Counts the times that another cluster may have written to the folder. Leaders then look at their backups again.
+    #[prost(uint32, tag = "5")]
+    pub intrusions: u32,
+}
+
+/// A deleted topic, with what a restore needs.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DeletedTopic {
+    /// Its id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub id: Vec<u8>,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub name: String,
+    /// The number of its partitions.
+    #[prost(uint32, tag = "3")]
+    pub partitions: u32,
+    /// Its replication factor.
+    #[prost(uint32, tag = "4")]
+    pub replicas: u32,
+    /// Its own settings.
+    #[prost(btree_map = "string, string", tag = "5")]
+    pub settings: Settings,
+    /// When it was deleted. The delay does not count from this, because clocks may be wrong.
+    #[prost(int64, tag = "6")]
+    pub deleted_at: i64,
+    /// How often the delay was started again.
+    #[prost(uint32, tag = "7")]
+    pub revision: u32,
+    /// The [`Uptime::stamp`] at which the delay last started. It is 0 if that was before the uptime was counted.
+    #[prost(uint64, tag = "8")]
+    pub waits_since: u64,
+}
+
+/// The state in which all replicas of a restored partition begin. The default is that of a new partition.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Beginning {
+    /// The log start.
+    #[prost(int64, tag = "1")]
+    pub log_start: i64,
+    /// The offset of the first record on the disk.
+    #[prost(int64, tag = "2")]
+    pub next_offset: i64,
+    /// The term before the first election.
+    #[prost(uint64, tag = "3")]
+    pub term: u64,
+}
+
+/// The beginnings of a topic's partitions.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Beginnings {
+    /// The topic's id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub topic_id: Vec<u8>,
+    /// In the order of the partitions.
+    #[prost(message, repeated, tag = "2")]
+    pub partitions: Vec<Beginning>,
+}
+
+/// The ids of clusters.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Origins {
+    /// The ids.
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    pub cluster_ids: Vec<Vec<u8>>,
+}
+
+/// A change in the controller's log.
+#[derive(Clone, PartialEq, Oneof)]
+pub(in crate::controller) enum BucketChange {
+    #[prost(message, tag = "1")]
+    Owner(Owner),
+    #[prost(message, tag = "2")]
+    Origins(Origins),
+    #[prost(message, tag = "3")]
+    Deleted(DeletedTopic),
+    #[prost(bytes, tag = "4")]
+    Emptied(Vec<u8>),
+    #[prost(message, tag = "5")]
+    Beginnings(Beginnings),
+    #[prost(message, tag = "6")]
+    History(History),
+    #[prost(message, tag = "7")]
+    Uptime(Uptime),
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(in crate::controller) struct StoredBucketChange {
+    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5, 6, 7")]
+    pub(in crate::controller) change: Option<BucketChange>,
+}
+
+impl Beginning {
+    /// Whether the partition comes from a backup.
+    pub fn is_restored(&self) -> bool {
+        self.term > 0
+    }
+}
