@@ -1,5 +1,6 @@
 //! The tests of the four machines: transcripts, models and properties.
 
+mod controller_layers;
 mod controller_machine;
 mod data_machine;
 mod group_machine;
