@@ -19,7 +19,7 @@ impl DelayedBudget {
     }
 
     /// Whether a queue with this many delayed records may get more.
-    pub(crate) fn has_room(&self, of_queue: usize) -> bool {
+    pub(crate) fn allows_more(&self, of_queue: usize) -> bool {
         of_queue < LEAST_RECORDS || !self.is_used_up.load(Ordering::Relaxed)
     }
 }

@@ -15,7 +15,7 @@ use highwater_protocol::message::{
 use super::change::Change;
 use super::errors::error_fields;
 use super::image::{Image, NO_NODE, ResourceType};
-use super::room::Room;
+use super::item_budget::ItemBudget;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
 use super::{prefix_limits, tiering};
@@ -66,20 +66,20 @@ enum Unnamed {
 }
 
 /// The room for resources that exist only because they have settings.
-struct Rooms {
-    groups: Room,
-    subscriptions: Room,
+struct SettingBudgets {
+    groups: ItemBudget,
+    subscriptions: ItemBudget,
     /// The memory that long values may still take.
     free_bytes: usize,
 }
 
-impl Rooms {
+impl SettingBudgets {
     fn of(image: &Image) -> Self {
         let groups = image.configured_count(ResourceType::Group);
         let subscriptions = image.configured_count(ResourceType::ClientMetrics);
         Self {
-            groups: Room::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
-            subscriptions: Room::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
+            groups: ItemBudget::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
+            subscriptions: ItemBudget::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
             free_bytes: usize::MAX,
         }
     }
@@ -144,7 +144,7 @@ pub(super) fn alter(
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(free_bytes);
+    let mut budgets = SettingBudgets::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {
@@ -153,7 +153,7 @@ pub(super) fn alter(
         let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
 
         let is_repeated = repeated.contains(&(update.kind, update.resource));
-        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Removed);
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut budgets, Unnamed::Removed);
 
         let mut response = AlterConfigsResourceResponse {
             resource_type: resource.resource_type,
@@ -177,7 +177,7 @@ pub(super) fn incremental_alter(
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(free_bytes);
+    let mut budgets = SettingBudgets::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {
@@ -187,7 +187,7 @@ pub(super) fn incremental_alter(
         let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
 
         let is_repeated = repeated.contains(&(update.kind, update.resource));
-        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Kept);
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut budgets, Unnamed::Kept);
 
         let mut response = IncrementalResponse {
             resource_type: resource.resource_type,
@@ -211,7 +211,7 @@ pub(super) fn set(
 ) -> Result<Vec<Change>, Rejection> {
     let operations = vec![ConfigOperation { name, operation: SET, value: Some(value) }];
     let update = ResourceUpdate { kind: kind.number(), resource, operations };
-    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Kept)
+    config_changes(image, fixed, &update, false, &mut SettingBudgets::of(image), Unnamed::Kept)
 }
 
 /// Returns the changes that give a topic these settings, and no others.
@@ -224,7 +224,7 @@ pub(super) fn replace_of_topic(
     let operations = settings.iter().map(|(name, value)| ConfigOperation { name, operation: SET, value: Some(value) });
     let update =
         ResourceUpdate { kind: ResourceType::Topic.number(), resource: topic, operations: operations.collect() };
-    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Removed)
+    config_changes(image, fixed, &update, false, &mut SettingBudgets::of(image), Unnamed::Removed)
 }
 
 fn collect_changes(
@@ -248,7 +248,7 @@ fn config_changes(
     fixed: &Settings,
     update: &ResourceUpdate<'_>,
     is_repeated: bool,
-    rooms: &mut Rooms,
+    budgets: &mut SettingBudgets,
     unnamed: Unnamed,
 ) -> Result<Vec<Change>, Rejection> {
     let kind = check_update(update, is_repeated)?;
@@ -282,8 +282,8 @@ fn config_changes(
         }
     }
     check_existence(image, kind, update.resource)?;
-    rooms.take_value_bytes(now, &after)?;
-    rooms.take(kind, update.resource, now, &after)?;
+    budgets.take_value_bytes(now, &after)?;
+    budgets.take(kind, update.resource, now, &after)?;
 
     let mut changes = Vec::new();
     for name in now.keys() {

@@ -61,8 +61,8 @@ impl Partition {
 
         // A single replica stays the sole voter for good. If its disk is lost, no other log is left to look for.
         let has_followers = self.sole_voter.is_some() && self.replicas.len() > 1;
-        let is_in_doubt = has_followers || !self.log_ends.is_empty();
-        is_in_doubt && !is_able
+        let may_have_lost_records = has_followers || !self.log_ends.is_empty();
+        may_have_lost_records && !is_able
     }
 
     /// Returns two counts: the replicas that vote, as far as the controller knows, and those of them that are able to vote

@@ -12,10 +12,10 @@ use highwater_protocol::message::{
 };
 
 use super::image::{Image, ResourceType};
+use super::item_budget::ITEM_BYTES;
 use super::limits::MESSAGE_BYTES;
 use super::placement::MAX_PARTITIONS_PER_REQUEST;
 use super::requests::Request;
-use super::room::ITEM_BYTES;
 use super::security::acl_edits;
 use super::supported::FORMATS;
 use crate::config::Settings;

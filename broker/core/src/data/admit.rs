@@ -148,7 +148,7 @@ impl DataMachine {
         }
         if header.is_idempotent()
             && self.producers.is_crowded()
-            && !self.producers.has_room_for(header.producer_id, MAX_PRODUCERS)
+            && !self.producers.has_capacity_for(header.producer_id, MAX_PRODUCERS)
         {
             self.rejected_at = Some(at.now);
             self.producer_rejected_at = Some(at.now);

@@ -282,7 +282,7 @@ impl Producers {
     }
 
     /// Whether a producer is known, or fewer than `limit` are.
-    pub(super) fn has_room_for(&self, producer: i64, limit: usize) -> bool {
+    pub(super) fn has_capacity_for(&self, producer: i64, limit: usize) -> bool {
         self.known.len() < limit || self.knows(producer)
     }
 

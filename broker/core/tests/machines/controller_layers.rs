@@ -22,7 +22,7 @@ enum Layer {
 
 /// The modules whose layer does not follow from a name such as `stored` or `state`. All others are decisions.
 const LISTED: [(Layer, &str); 4] = [
-    (Layer::Base, "errors holdings limits resource_type room topics tracked_map uptime uuids"),
+    (Layer::Base, "errors holdings item_budget limits resource_type topics tracked_map uptime uuids"),
     (Layer::Stored, "change registry::error registry::name registry::schema registry::settings"),
     (
         Layer::Image,

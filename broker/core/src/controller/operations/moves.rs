@@ -137,7 +137,7 @@ pub(super) fn next(image: &Image, unavailable: &[i32]) -> Vec<Change> {
     }
     let mut next_replica = image.next_replica;
     for (planned, partition) in waiting {
-        if running.has_room_for(planned) {
+        if running.has_capacity_for(planned) {
             running.add(planned);
             changes.push(partition.reassigned(&planned.to, &mut next_replica).changed(planned.partition_id().0));
         }
@@ -169,7 +169,7 @@ impl RunningMoves {
         }
     }
 
-    fn has_room_for(&self, planned: &Move) -> bool {
+    fn has_capacity_for(&self, planned: &Move) -> bool {
         planned.receivers().filter_map(|node_id| self.0.get(&node_id)).all(|counts| {
             counts.all < MOVES_PER_NODE && (planned.replica_bytes < LARGE_BYTES || counts.large < LARGE_MOVES_PER_NODE)
         })

@@ -10,7 +10,7 @@ use super::stored::PrefixLimits;
 use crate::controller::change::{Change, Kind};
 use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::controller::topics::{check_topic_name, duplicates};
 use crate::rejection::Rejection;
 
@@ -65,7 +65,7 @@ fn store(image: &Image, limits: PrefixLimits) -> Result<Vec<Change>, Rejection> 
         Some(now) if *now == limits => return Ok(Vec::new()),
         Some(_) => {}
         None if limits.values.is_empty() => return Ok(Vec::new()),
-        None => Room::new(image.limits.iter().count(), MAX_PREFIXES, "prefixes with limits").take()?,
+        None => ItemBudget::new(image.limits.iter().count(), MAX_PREFIXES, "prefixes with limits").take()?,
     }
     Ok(vec![Kind::Limits(limits).into()])
 }

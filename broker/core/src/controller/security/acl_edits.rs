@@ -18,7 +18,7 @@ use super::stored::AclChange;
 use crate::controller::change::{Change, Kind};
 use crate::controller::errors::error_fields;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
 /// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
@@ -41,9 +41,9 @@ pub(in crate::controller) fn create(
     let mut changes = Vec::new();
     let mut results = Vec::new();
     let mut added = BTreeSet::new();
-    let mut room = Room::new(image.security.acls.count, MAX_ACLS, "ACLs").within_memory(free_bytes);
+    let mut budget = ItemBudget::new(image.security.acls.count, MAX_ACLS, "ACLs").within_memory(free_bytes);
     for creation in &request.creations {
-        let (error_code, error_message) = match add_rule(image, creation, &mut added, &mut room) {
+        let (error_code, error_message) = match add_rule(image, creation, &mut added, &mut budget) {
             Ok(of_rule) => {
                 changes.extend(of_rule);
                 (0, None)
@@ -60,7 +60,7 @@ fn add_rule(
     image: &Image,
     creation: &AclCreation,
     added: &mut BTreeSet<Acl>,
-    room: &mut Room,
+    budget: &mut ItemBudget,
 ) -> Result<Option<Change>, Rejection> {
     let acl = parse(creation)?;
     check_effect(image, &acl)?;
@@ -68,7 +68,7 @@ fn add_rule(
         return Ok(None);
     }
 
-    room.take()?;
+    budget.take()?;
     let stored = change(&acl);
     added.insert(acl);
     Ok(Some(Kind::Acl(stored).into()))
@@ -80,7 +80,7 @@ pub(in crate::controller) fn restore(image: &Image, saved: &AclChange) -> Result
     if image.security.acls.contains(&acl) {
         return Ok(Vec::new());
     }
-    Room::new(image.security.acls.count, MAX_ACLS, "ACLs").take()?;
+    ItemBudget::new(image.security.acls.count, MAX_ACLS, "ACLs").take()?;
     Ok(vec![Kind::Acl(change(&acl)).into()])
 }
 

@@ -12,7 +12,7 @@ use super::stored::CredentialRemovedChange;
 use crate::controller::change::{Change, Kind};
 use crate::controller::errors::error_fields;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::controller::subscriptions::owner_state::pause_those_of;
 use crate::rejection::Rejection;
 
@@ -48,13 +48,13 @@ pub(in crate::controller) fn alter(
 
     let mut changes = Vec::new();
     let mut results = Vec::new();
-    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
+    let mut budget = ItemBudget::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
     for (user, mut outcome) in outcomes {
         // A user from a node's configuration is the way back into a cluster that nobody can administer.
-        let needs_room = image.security.credentials.of_user(user).is_none() && !outcome.last_edit.only_if_new;
+        let counts_against_limit = image.security.credentials.of_user(user).is_none() && !outcome.last_edit.only_if_new;
         if outcome.changes.is_ok()
-            && needs_room
-            && let Err(rejection) = room.take()
+            && counts_against_limit
+            && let Err(rejection) = budget.take()
         {
             outcome.changes = Err(rejection);
         }

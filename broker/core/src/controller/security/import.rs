@@ -14,7 +14,7 @@ use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism}
 use crate::controller::change::Change;
 use crate::controller::errors::error_fields;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
@@ -30,10 +30,10 @@ pub(in crate::controller) fn import(
     }
 
     let mut changes = Vec::new();
-    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
+    let mut budget = ItemBudget::new(image.security.credentials.count(), MAX_USERS, "users").within_memory(free_bytes);
     for user in &request.users {
         let mut result = ImportUsersResult { name: user.name.clone(), ..ImportUsersResult::default() };
-        match import_user(image, user, request.replace, &mut room) {
+        match import_user(image, user, request.replace, &mut budget) {
             Ok((outcome, of_user)) => {
                 result.outcome = outcome.number();
                 changes.extend(of_user);
@@ -67,7 +67,7 @@ fn import_user(
     image: &Image,
     user: &ImportedUser,
     replace: bool,
-    room: &mut Room,
+    budget: &mut ItemBudget,
 ) -> Result<(ImportOutcome, Vec<Change>), Rejection> {
     let mut imported = credentials(user)?;
     let existing = image.security.credentials.of_user(&user.name);
@@ -93,7 +93,7 @@ fn import_user(
         }
     }
     if existing.is_none() {
-        room.take()?;
+        budget.take()?;
     }
     Ok((outcome, changes))
 }

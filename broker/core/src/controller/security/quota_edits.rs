@@ -15,7 +15,7 @@ use super::stored::QuotaChange;
 use crate::controller::change::Change;
 use crate::controller::errors::error_fields;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
 /// Values that are whole numbers may differ from one by this much, as in Kafka.
@@ -43,10 +43,10 @@ pub(in crate::controller) fn alter(
     free_bytes: usize,
 ) -> (Vec<Change>, AlterClientQuotasResponse) {
     let mut changes = Vec::new();
-    let mut room = room(image).within_memory(free_bytes);
+    let mut budget = budget(image).within_memory(free_bytes);
     let mut entries = Vec::new();
     for entry in &request.entries {
-        let (error_code, error_message) = match checked(image, entry, &mut room) {
+        let (error_code, error_message) = match checked(image, entry, &mut budget) {
             Ok(of_entry) => {
                 changes.extend(of_entry);
                 (0, None)
@@ -77,18 +77,18 @@ pub(in crate::controller) fn restore(image: &Image, saved: QuotaChange) -> Resul
     }
 
     let ops = vec![OpData { key: saved.key, value: saved.value.unwrap_or_default(), remove: false }];
-    checked(image, &EntryData { entity, ops }, &mut room(image))
+    checked(image, &EntryData { entity, ops }, &mut budget(image))
 }
 
-fn room(image: &Image) -> Room {
-    Room::new(image.security.quotas.0.size(), MAX_QUOTAS, "users, clients and addresses with quotas")
+fn budget(image: &Image) -> ItemBudget {
+    ItemBudget::new(image.security.quotas.0.size(), MAX_QUOTAS, "users, clients and addresses with quotas")
 }
 
 fn invalid<T>(message: String) -> Result<T, Rejection> {
     Err(Rejection::new(ErrorCode::InvalidRequest, message))
 }
 
-fn checked(image: &Image, entry: &EntryData, room: &mut Room) -> Result<Vec<Change>, Rejection> {
+fn checked(image: &Image, entry: &EntryData, budget: &mut ItemBudget) -> Result<Vec<Change>, Rejection> {
     let entity = entity_of(&entry.entity)?;
     let mut changes = Vec::new();
     let mut names = BTreeSet::new();
@@ -110,7 +110,7 @@ fn checked(image: &Image, entry: &EntryData, room: &mut Room) -> Result<Vec<Chan
 
     if !changes.is_empty() && !image.security.quotas.0.contains_key(&entity) {
         check_new(image, &entity)?;
-        room.take()?;
+        budget.take()?;
     }
     Ok(changes)
 }

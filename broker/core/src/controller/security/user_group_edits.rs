@@ -9,7 +9,7 @@ use super::stored::MemberChange;
 use crate::controller::change::{Change, Kind};
 use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::rejection::Rejection;
 
 /// AlterUserGroups.
@@ -38,7 +38,7 @@ pub(in crate::controller) fn changes(
         check_member(&member.principal).map_err(invalid)?;
         match (groups.contains(&member.group, &member.principal), member.is_removed) {
             (true, false) | (false, true) => continue,
-            (false, false) => Room::new(groups.member_count, MAX_GROUP_MEMBERS, "members of groups")
+            (false, false) => ItemBudget::new(groups.member_count, MAX_GROUP_MEMBERS, "members of groups")
                 .within_memory(free_bytes)
                 .take()?,
             (true, true) => {}

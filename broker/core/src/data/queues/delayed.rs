@@ -45,7 +45,7 @@ impl Delayed {
     /// Whether no more records may be delayed.
     pub(super) fn is_full(&self) -> bool {
         let records = self.by_offset.len();
-        records >= MAX_DELAYED || !self.budget.has_room(records)
+        records >= MAX_DELAYED || !self.budget.allows_more(records)
     }
 
     pub(super) fn has(&self, offset: i64) -> bool {

@@ -88,7 +88,7 @@ impl Failed {
     /// Merges the oldest ranges while there are too many. Without memory, it merges two, so that their number stops
     /// growing.
     fn limit(&mut self, change: u64) {
-        if !self.budget.has_room(self.by_first.len()) {
+        if !self.budget.allows_more(self.by_first.len()) {
             self.merge_oldest(change);
         }
         while self.by_first.len() > MAX_FAILED_RANGES {

@@ -39,7 +39,9 @@ impl QueueState {
         let first = self.first_available(view)?;
         let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
         let below = match self.end {
-            Some(end) if end < reach && self.room_for_new() > 0 => reach.min(end + count(self.room_for_new())),
+            Some(end) if end < reach && self.free_slots_for_new() > 0 => {
+                reach.min(end + count(self.free_slots_for_new()))
+            }
             _ => {
                 let last = self.window.within(first, reach - 1).filter(|span| span.is_available()).last();
                 reach.min(last.map_or(first, |span| span.last) + 1)
@@ -149,10 +151,10 @@ impl QueueState {
         }
 
         let end = self.end?;
-        if !(run.first..=run.last).contains(&end) || self.room_for_new() == 0 {
+        if !(run.first..=run.last).contains(&end) || self.free_slots_for_new() == 0 {
             return None;
         }
-        Some(Span::new(end, run.last.min(end + count(self.room_for_new()) - 1)))
+        Some(Span::new(end, run.last.min(end + count(self.free_slots_for_new()) - 1)))
     }
 
     /// Removes available records from the window, or moves the end past them.
@@ -185,7 +187,7 @@ impl Taking {
     fn allowed(&self, span: &Span, run: &Run, has_failed_often: bool) -> usize {
         let Some(isolated_limit) = self.isolated else {
             let has_records = !self.ranges.is_empty();
-            return if has_failed_often && has_records { 0 } else { self.room(run) };
+            return if has_failed_often && has_records { 0 } else { self.records_left(run) };
         };
 
         let would_mix = match self.ranges.first() {
@@ -195,11 +197,11 @@ impl Taking {
         if would_mix {
             return 0;
         }
-        self.room(run).min(isolated_limit - self.records)
+        self.records_left(run).min(isolated_limit - self.records)
     }
 
     /// Returns how many records of a run may be added.
-    fn room(&self, run: &Run) -> usize {
+    fn records_left(&self, run: &Run) -> usize {
         let left = self.limits.max_records.saturating_sub(self.records);
         match self.limits.mode {
             Mode::Batches(_) if left > 0 || run.batch == self.batch => usize::MAX,

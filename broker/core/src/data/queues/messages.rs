@@ -54,7 +54,7 @@ impl Messages {
     }
 
     /// Stops believing earlier answers, and those that are on their way.
-    pub(super) fn doubt(&mut self) {
+    pub(super) fn invalidate(&mut self) {
         self.fresh_until = None;
         self.forget_sent();
     }

@@ -134,7 +134,7 @@ impl RunningQueue {
                 QueueReply::Done
             }
             Action::Replaced => {
-                self.messages.doubt();
+                self.messages.invalidate();
                 // They must not take the queue for empty while it asks.
                 self.answer_waiters(|waiter| !waiter.for_ready, &QueueReply::Done, step);
                 self.asking_since.get_or_insert(step.at.now);

@@ -141,7 +141,7 @@ impl QueueState {
         }
 
         // An earlier leader handed it out, and locks are not saved. The records before it stay unfinished.
-        let is_too_far = offset - end > count(self.room() + self.settings.window);
+        let is_too_far = offset - end > count(self.free_slots() + self.settings.window);
         let is_overfull = self.window.records() > 2 * self.settings.window;
         if is_too_far || is_overfull {
             return Err(not_held(offset));

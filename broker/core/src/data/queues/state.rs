@@ -124,20 +124,20 @@ impl QueueState {
     }
 
     /// Returns how many more records the window takes. Unsaved delayed records count, so that a save stays small.
-    pub(super) fn room(&self) -> usize {
+    pub(super) fn free_slots(&self) -> usize {
         self.settings.window.saturating_sub(self.window.records() + self.delayed.unsaved())
     }
 
     /// Returns how many records after the end may be taken.
-    pub(super) fn room_for_new(&self) -> usize {
-        if self.delayed.is_full() { 0 } else { self.room() }
+    pub(super) fn free_slots_for_new(&self) -> usize {
+        if self.delayed.is_full() { 0 } else { self.free_slots() }
     }
 
     /// Returns the lowest offset that may be taken, if it can be read.
     pub(super) fn first_available(&self, view: &View) -> Option<i64> {
         let first = match self.window.first_available() {
             Some(first) => first,
-            None if self.room_for_new() > 0 => self.end?,
+            None if self.free_slots_for_new() > 0 => self.end?,
             None => return None,
         };
         (first < self.readable_end(view).0).then_some(first)
@@ -150,7 +150,7 @@ impl QueueState {
         self.forget_failed(0, log_start.0 - 1);
         let removed = self.window.remove(0, log_start.0 - 1, Span::is_available);
         let in_window: usize = removed.iter().map(Span::records).sum();
-        let delayed = self.delayed.within(..log_start.0, self.room());
+        let delayed = self.delayed.within(..log_start.0, self.free_slots());
         let never_handed_out = (log_start.0 - end).max(0).unsigned_abs();
         let lost = (in_window + delayed.len()) as u64 + never_handed_out + dead_letters;
         if lost == 0 {
@@ -178,7 +178,7 @@ impl QueueState {
 
         while let Some((not_before, offset)) = self.delayed.next()
             && not_before <= at.earliest().0
-            && self.room() > 0
+            && self.free_slots() > 0
         {
             let change = self.change();
             let attempts = self.delayed.remove(offset, change).expect("the next record is delayed").attempts;
@@ -197,7 +197,7 @@ impl QueueState {
     pub(super) fn deadline(&self, at: &LeaderContext<'_>) -> Option<Monotonic> {
         let mut due = None;
         if let Some((not_before, _)) = self.delayed.next()
-            && self.room() > 0
+            && self.free_slots() > 0
         {
             // The wall clock may be set meanwhile.
             let wait_ms = not_before.saturating_sub(at.earliest().0).clamp(1, 60_000).unsigned_abs();

@@ -10,7 +10,7 @@ pub(super) const ITEM_BYTES: usize = 1280;
 const ALWAYS_ALLOWED_PART: usize = 100;
 
 /// The room for one kind of thing. A cluster may have more than the limit, from a release that had none.
-pub(super) struct Room {
+pub(super) struct ItemBudget {
     used: usize,
     limit: usize,
     /// The limit for nodes with enough memory.
@@ -19,7 +19,7 @@ pub(super) struct Room {
     what: &'static str,
 }
 
-impl Room {
+impl ItemBudget {
     pub(super) fn new(used: usize, limit: usize, what: &'static str) -> Self {
         Self { used, limit, full_limit: limit, what }
     }
