@@ -17,7 +17,7 @@ pub struct Cluster {
     pub group_config: GroupConfig,
     /// The broker's settings for transactions.
     pub transaction_config: TransactionConfig,
-    /// The broker's room for delayed records.
+    /// Tells queues whether the broker has memory for more delayed records.
     pub delayed_budget: DelayedBudget,
 }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Each queue may always have this many, so that the others cannot stop it.
+/// Number of delayed records that each queue may have even without free memory, so that other queues cannot block it.
 const LEAST_RECORDS: usize = 100;
 
-/// A node's room for delayed records. Clones share it.
+/// Whether a node has memory for more delayed records. Clones share the flag.
 #[derive(Clone, Default)]
 pub struct DelayedBudget {
     is_used_up: Arc<AtomicBool>,

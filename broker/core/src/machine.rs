@@ -1,11 +1,19 @@
 //! The trait of all replicated state machines: the leader decides, every replica folds.
 //!
+//! A leader has to decide the next request before the previous entry is committed, or each partition would handle one
+//! request per round trip. So a machine folds each entry when it is appended, and says for each reply which entry it
+//! depends on. The replica holds replies and views back until that entry is committed. A machine does no I/O and reads
+//! no clock, so transcripts can test it, and the simulator can run it.
+//!
 //! The caller's duties:
-//! 1. Call `decide`, `expire` and `elected` only on the serving leader, one at a time. Append and fold the entry that one
-//!    of them returns before the next call.
+//! 1. Call `decide`, `expire` and `elected` only on the serving leader, one at a time. Append and fold the entry that
+//!    one of them returns before the next call.
 //! 2. Pass every entry of the log to `fold` once and in order, on all replicas. Only `fold` changes what `save` writes.
 //! 3. Publish a view that `fold` returns once its entry is committed, never earlier.
-//! 4. Send a reply or effect only when the condition in its `Until` is met. If that can no longer happen, fail the request.
+//! 4. Send a reply or effect only when the condition in its `Until` is met. If that can no longer happen, fail the
+//!    request.
+//!
+//! Invariant: what `save` writes depends only on the folded entries, and so is the same on all replicas.
 
 use std::sync::Arc;
 
@@ -41,7 +49,7 @@ pub struct LeaderContext<'a> {
     pub in_sync: usize,
     /// Number of voters.
     pub voters: usize,
-    /// The least room that the node of any replica has for this machine's kind of state.
+    /// The worst memory state, for this machine's kind of state, among the nodes of all replicas.
     pub memory: MemoryRoom,
     /// The topic's settings in force.
     pub config: &'a TopicConfig,
@@ -134,7 +142,7 @@ pub trait Machine: Default + Send + 'static {
     type View: ReaderView;
     /// Whether `fold` reads records. If not, it gets only the headers of batches when a node starts.
     const READS_RECORDS: bool = false;
-    /// What [`Self::state_bytes`] counts as.
+    /// The kind of state that the memory of [`Self::state_bytes`] is accounted to.
     const STATE_KIND: Option<StateKind> = None;
     /// Whether clients choose the timestamps of its batches. A batch that is too new for the active segment then begins
     /// the next one. The roll comes between the decision and its entry, so no decision may rely on its entry's index.

@@ -1,4 +1,10 @@
 //! The manifest: which objects in the bucket hold the records of a partition.
+//!
+//! Listing a bucket is slow, and would also show the uploads of deposed leaders. So the list of a partition's objects
+//! is replicated state of its data machine, with one row for each object. A leader uploads first, and then appends a
+//! command that adds the rows. The command applies only if it starts where the manifest ends.
+//!
+//! Invariant: of two uploads of the same records, at most one gets a row (tiering rule 2).
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -28,22 +34,22 @@ pub struct Manifest {
     bytes: u64,
 }
 
-/// An object. Fields may be added, but never changed or removed.
+/// One object in the bucket, and the records that it holds. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Row {
-    /// The offset at which it begins. Its first batch may begin later.
+    /// The offset at which the object begins. Its first batch may begin later.
     #[prost(int64, tag = "1")]
     pub base_offset: i64,
-    /// The offset after its last batch.
+    /// The offset after the object's last batch.
     #[prost(int64, tag = "2")]
     pub next_offset: i64,
-    /// The random part of its key.
+    /// The random part of the object's key.
     #[prost(fixed64, tag = "3")]
     pub name: u64,
     /// The id of the cluster whose folder has it, after a restore. Empty for the cluster that has the row.
     #[prost(bytes = "vec", tag = "4")]
     pub origin: Vec<u8>,
-    /// The length of its blocks, which the trailer follows.
+    /// The length of the object's blocks, which the trailer follows.
     #[prost(uint64, tag = "5")]
     pub block_bytes: u64,
     /// The length of the trailer.
@@ -52,16 +58,16 @@ pub struct Row {
     /// The CRC of the trailer.
     #[prost(fixed32, tag = "7")]
     pub crc: u32,
-    /// The timestamp of its first batch; -1 if that has none.
+    /// The timestamp of the object's first batch; -1 if that has none.
     #[prost(sint64, tag = "8")]
     pub oldest: i64,
-    /// The highest timestamp of its records; -1 if none has one.
+    /// The highest timestamp of the object's records; -1 if none has one.
     #[prost(sint64, tag = "9")]
     pub newest: i64,
-    /// When it was uploaded, by the leader's clock.
+    /// When the object was uploaded, by the leader's clock.
     #[prost(int64, tag = "10")]
     pub uploaded_at: i64,
-    /// Its terms. The first one is in force at `base_offset`.
+    /// The object's terms. The first one is in force at `base_offset`.
     #[prost(message, repeated, tag = "11")]
     pub terms: Vec<TermStart>,
     /// The entry that added the row.
@@ -75,7 +81,7 @@ pub struct Row {
 /// A transaction of which a backup has only a part, or which had not committed.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct CutTransaction {
-    /// Its producer.
+    /// The transaction's producer.
     #[prost(int64, tag = "1")]
     pub producer_id: i64,
     /// All batches of that producer from here to the end of the backup belong to it.
@@ -94,22 +100,23 @@ pub struct TermStart {
     pub offset: i64,
 }
 
-/// The command that adds rows. It counts only if it continues the manifest, so of two uploads of the same records one does.
+/// The command that adds rows. It applies only if it continues the manifest, so only one of two uploads of the same
+/// records counts.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Tier {
-    /// `tiered_to` before it.
+    /// The manifest's `tiered_to` before the command.
     #[prost(int64, tag = "1")]
     pub from: i64,
-    /// `tiered_to` after it.
+    /// The manifest's `tiered_to` after the command.
     #[prost(int64, tag = "2")]
     pub to: i64,
-    /// The objects in between.
+    /// The objects with the records between `from` and `to`.
     #[prost(message, repeated, tag = "3")]
     pub rows: Vec<Row>,
 }
 
 impl Row {
-    /// Its offsets.
+    /// Returns the range of offsets that the object covers.
     pub fn offsets(&self) -> Range<Offset> {
         Offset(self.base_offset)..Offset(self.next_offset)
     }
@@ -156,7 +163,7 @@ impl Row {
 }
 
 impl Manifest {
-    /// Returns the rows from the one that has an offset on, or from the next one if none has it.
+    /// Returns the row that contains an offset and all later rows. If no row contains it, they start with the next one.
     pub fn rows_from(&self, offset: Offset) -> impl DoubleEndedIterator<Item = &Row> + Clone {
         self.rows.range(self.rows.partition_point(|row| row.next_offset <= offset.0)..)
     }

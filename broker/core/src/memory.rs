@@ -1,4 +1,9 @@
-//! The memory of a node: what it uses, and what that leaves for state, caches and buffers. `docs/operate/memory.md` has the table.
+//! The memory of a node: what it uses, and what that leaves for state, caches and buffers.
+//!
+//! Clients can make a node hold producers, groups and transactional ids without end, and the kernel kills a node that
+//! exceeds its limit. So the node measures its use, and compares it with a ladder of thresholds. Caches shrink first,
+//! then state stops growing, then new connections are rejected, and buffers are the last to stop.
+//! `docs/operate/memory.md` has the table.
 //!
 //! Invariant: while a node uses at most half of its limit, nothing here restricts a client.
 
@@ -6,18 +11,19 @@
 const FULL_BYTES: u64 = 2 << 30;
 
 // The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect and read.
-/// The lists of segments, and of their objects in the bucket.
+/// The budget for the lists of segments, and of their objects in the bucket.
 const SEGMENT_BUDGET: usize = 5;
-/// The state budget. It applies only beyond [`STATE_BUDGET_APPLIES`].
+/// The budget for the state of all kinds. It applies only once the node's use exceeds [`STATE_BUDGET_APPLIES`].
 const STATE_BUDGET: usize = 6;
 const STATE_BUDGET_APPLIES: usize = 9;
-/// Caches and socket buffers shrink.
+/// The use from which caches and socket buffers shrink.
 const SHORT: usize = 10;
-/// Nothing that stays in memory is added.
+/// The use from which no long-lived state is added.
 const STATE_STOPS: usize = 11;
-/// New connections are rejected.
+/// The use from which new connections are rejected.
 const FULL: usize = 12;
-/// Buffers end here. The rest is for the program's code, for the page cache, and for what grows between two measurements.
+/// The use from which no more buffers are allocated. The rest is for the program's code, for the page cache, and for
+/// growth between two measurements.
 const BUFFERS_STOP: usize = 14;
 
 /// Returns the size of a fixed buffer on a node with this much memory.
@@ -30,7 +36,7 @@ pub fn scaled_to(memory_bytes: usize, full_size: usize) -> usize {
 pub struct MemoryUse {
     /// What the node may use before it is killed or throttled.
     pub limit_bytes: usize,
-    /// Its heap, its socket buffers and its kernel memory.
+    /// The node's heap, its socket buffers and its kernel memory.
     pub used_bytes: usize,
 }
 
@@ -95,7 +101,7 @@ impl MemoryUse {
         !self.is_above_half() || state_bytes < self.free_for_buffers()
     }
 
-    /// Returns the size of something at which the node would reach a threshold.
+    /// Returns the size to which a consumer of `held_bytes` could grow until the node's use reaches a threshold.
     fn grown_to(self, threshold: usize, held_bytes: usize) -> usize {
         (held_bytes + self.sixteenths(threshold)).saturating_sub(self.used_bytes)
     }
@@ -116,7 +122,7 @@ pub enum StateKind {
     Transactions,
 }
 
-/// How much room a kind of state has left. Heartbeats carry the numbers.
+/// Whether a node has memory for more state of one kind. Heartbeats carry the numbers of the variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, prost::Enumeration)]
 #[repr(i32)]
 pub enum MemoryRoom {
@@ -124,7 +130,7 @@ pub enum MemoryRoom {
     Enough = 0,
     /// Idle producers are forgotten early, and new groups wait.
     Short = 1,
-    /// New producers, members, offsets, queues and transactional ids wait, too.
+    /// As `Short`, and new producers, members, offsets, queues and transactional ids have to wait.
     Full = 2,
 }
 
@@ -132,7 +138,7 @@ impl StateKind {
     /// All kinds, in the order of their numbers.
     pub const ALL: [Self; 3] = [Self::Producers, Self::Groups, Self::Transactions];
 
-    /// Returns its name in metrics and messages.
+    /// Returns the kind's name in metrics and messages.
     pub fn name(self) -> &'static str {
         match self {
             Self::Producers => "producers",

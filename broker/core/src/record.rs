@@ -10,7 +10,7 @@ use highwater_protocol::records::record::{Record, records};
 
 use crate::producer::ProducerIdAndEpoch;
 
-/// Our own batches are not compressed, so they need no limit here.
+/// The limit for decompressed records. There is none, because the machines do not compress their batches.
 const INFLATED_BYTES: usize = usize::MAX;
 
 /// A record. Without a value, it is a tombstone.

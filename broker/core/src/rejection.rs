@@ -5,9 +5,9 @@ use highwater_protocol::error_code::ErrorCode;
 /// The reason for which a request has failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Rejection {
-    /// What callers decide by.
+    /// Kafka's error code, which callers act on.
     pub code: ErrorCode,
-    /// For a person. It says what to do.
+    /// The message for a person, which says what to do.
     pub message: String,
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::{Setting, Value};
 
-/// How the description of a setting begins that does nothing. The command line and the console look for it, too.
+/// The first words of the description of a setting without effect. The command line and the console look for them, too.
 const NO_EFFECT: &str = "Has no effect";
 
 /// The definition of a setting. [`crate::settings!`] creates it, and its `const` methods are the clauses there.
@@ -16,9 +16,9 @@ pub struct ConfigDef {
     pub kind: ConfigType,
     /// The default; `None` is Kafka's null.
     pub default: Option<&'static str>,
-    /// Whether it can only be set when the process starts.
+    /// Whether the setting can only be set when the process starts.
     pub read_only: bool,
-    /// Whether Apache Kafka lacks it.
+    /// Whether Apache Kafka lacks the setting.
     pub is_highwater_only: bool,
     /// The flag of `highwater serve` that sets it.
     pub flag: Option<&'static str>,
@@ -102,7 +102,7 @@ impl ConfigDef {
         Self { default: Some(text), ..self }
     }
 
-    /// Allows it only in the configuration that a node starts with.
+    /// Allows the setting only in the configuration that a node starts with.
     pub const fn read_only(self) -> Self {
         Self { read_only: true, ..self }
     }
@@ -177,7 +177,7 @@ impl ConfigDef {
         Self { upper_limit: Some(highest), ..self }
     }
 
-    /// Whether its value is hidden.
+    /// Whether the setting's value is hidden.
     pub fn is_sensitive(&self) -> bool {
         self.kind == ConfigType::Password
     }
@@ -187,7 +187,7 @@ impl ConfigDef {
         !self.read_only && !super::live::belongs_to_node(self.name)
     }
 
-    /// Whether its value changes anything in Highwater.
+    /// Whether the setting's value changes anything in Highwater.
     pub fn has_effect(&self) -> bool {
         !self.markdown().starts_with(NO_EFFECT)
     }
@@ -243,7 +243,7 @@ impl ConfigDef {
 }
 
 impl ConfigType {
-    /// Returns its number in DescribeConfigs.
+    /// Returns the type's number in DescribeConfigs.
     pub fn number(self) -> i8 {
         match self {
             Self::Boolean => 1,

@@ -35,11 +35,11 @@ pub struct ConfigValue {
 /// The three sources of broker settings.
 #[derive(Clone, Copy)]
 pub struct BrokerSettings<'a> {
-    /// Of this broker.
+    /// The settings that were set for this broker at runtime.
     pub broker: &'a Settings,
-    /// Of all brokers.
+    /// The settings that were set for all brokers at runtime.
     pub default_broker: &'a Settings,
-    /// Of the process, when it started.
+    /// The settings that the process was started with.
     pub fixed: &'a Settings,
 }
 
@@ -59,7 +59,7 @@ struct SetText<'a> {
 }
 
 impl Source {
-    /// Returns its number in DescribeConfigs.
+    /// Returns the source's number in DescribeConfigs.
     pub fn number(self) -> i8 {
         match self {
             Self::Topic => 1,

@@ -78,13 +78,13 @@ pub enum Assignor {
 crate::choice! {
     /// The protocol changes that a group with members may make.
     pub enum MigrationPolicy {
-        /// Both ways.
+        /// A group may change from the classic protocol to the consumer protocol, and back.
         Bidirectional = "bidirectional",
-        /// From classic to consumer.
+        /// A group may only change from the classic protocol to the consumer protocol.
         Upgrade = "upgrade",
-        /// From consumer to classic.
+        /// A group may only change from the consumer protocol to the classic protocol.
         Downgrade = "downgrade",
-        /// Neither.
+        /// A group with members may not change its protocol.
         Disabled = "disabled",
     }
 }

@@ -7,7 +7,8 @@ use super::describe::BrokerSettings;
 use super::{ConfigDef, Settings, Value, list_items};
 use crate::rejection::Rejection;
 
-/// An admin client keeps the connection to its bootstrap server while it opens the next one.
+/// The lowest connection limit that may be set at runtime. An admin client keeps the connection to its bootstrap server
+/// while it opens the next one.
 const LEAST_CONNECTIONS: usize = 2;
 
 const THREAD_COUNTS: [&str; 6] = [

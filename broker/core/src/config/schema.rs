@@ -8,14 +8,14 @@ pub const DEFAULT_CONTEXT: &str = ".";
 /// The longest name of a context, without its leading dot.
 const CONTEXT_BYTES: usize = 254;
 
-/// Where the schemas of a topic are, and what a produce has to prove.
+/// The registry context of a topic's schemas, and how produced records are validated against them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SchemaRules {
     /// `schema.context`, with its dot.
     pub context: String,
-    /// For keys.
+    /// The rule for the keys of records.
     pub key: SchemaRule,
-    /// For values.
+    /// The rule for the values of records.
     pub value: SchemaRule,
 }
 
@@ -29,13 +29,13 @@ pub struct SchemaRule {
 }
 
 crate::choice! {
-    /// What a produce checks.
+    /// How the keys or values of produced records are validated.
     pub enum Validation {
-        /// Nothing.
+        /// Checks nothing.
         None = "none",
         /// Checks that the schema id belongs to a live version of the record's subject.
         Id = "id",
-        /// The id, and that the payload fits the schema.
+        /// Checks the schema id, and that the payload matches the schema.
         Full = "full",
     }
 }
@@ -68,7 +68,8 @@ crate::choice! {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SchemaContext(pub String);
 
-/// The settings for keys, or for values. Each has two names, of which the one counts that is not at its default.
+/// The settings for keys, or for values. Each has our name and Confluent's, and the one that differs from its default
+/// applies.
 struct RuleSettings {
     validation: Setting<Validation>,
     confluent_validation: Setting<bool>,

@@ -54,17 +54,17 @@ impl<T> Setting<T> {
         Self { definition, value: PhantomData }
     }
 
-    /// Returns its definition.
+    /// Returns the setting's definition.
     pub const fn definition(self) -> &'static ConfigDef {
         self.definition
     }
 
-    /// Returns its name.
+    /// Returns the setting's name.
     pub const fn name(self) -> &'static str {
         self.definition.name
     }
 
-    /// Whether it is set, even if only to an empty text.
+    /// Whether the setting is set, even if only to an empty text.
     pub fn is_set(self, values: &impl Values) -> bool {
         values.text(self.definition).is_some()
     }

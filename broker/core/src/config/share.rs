@@ -88,7 +88,8 @@ impl ShareConfig {
         }
     }
 
-    /// Returns the default for the attempts of a group that would prefer this many, or `None` if the nodes set it.
+    /// Returns the default delivery limit for a group: `preferred`, moved into the broker's bounds. Returns `None` if
+    /// the broker sets the limit for all groups.
     pub(crate) fn default_attempts(&self, preferred: i32) -> Option<i32> {
         (!self.has_attempt_limit).then(|| self.attempt_limit.nearest(preferred))
     }

@@ -15,7 +15,7 @@ pub enum BucketCredentials {
     Instance,
 }
 
-/// The settings of a topic. -1 means no limit, and values that Kafka derives from others are filled in.
+/// The tiering settings of a topic. -1 means no limit, and values that Kafka derives from others are filled in.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TieringConfig {
     /// `remote.storage.enable`
@@ -34,7 +34,7 @@ pub struct TieringConfig {
     pub copy_lag_bytes: i64,
 }
 
-/// The settings of a node.
+/// The settings of a node for tiered storage and backups.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RemoteConfig {
     /// `remote.backup.ms`; `None` without backups.
@@ -81,7 +81,8 @@ impl TieringConfig {
         }
     }
 
-    /// Whether the records in the bucket are to be deleted. Settings that merely lack tiering may be old, and do not say so.
+    /// Whether the records in the bucket are to be deleted. That needs `remote.log.delete.on.disable`, because settings
+    /// that merely lack tiering may be outdated.
     pub fn drops_rows(&self) -> bool {
         !self.is_enabled && self.deletes_on_disable
     }

@@ -26,9 +26,9 @@ crate::choice! {
 crate::choice! {
     /// Whose clock the timestamps of records come from.
     pub enum TimestampType {
-        /// The producer's.
+        /// The producer sets the timestamps.
         CreateTime = "CreateTime",
-        /// The leader's.
+        /// The partition's leader sets the timestamps.
         LogAppendTime = "LogAppendTime",
     }
 }
@@ -110,9 +110,9 @@ pub struct TopicConfig {
 /// How much of the disks the topics with a prefix may take together.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct DiskLimit {
-    /// What their names begin with.
+    /// The prefix of the topics' names.
     pub prefix: String,
-    /// The bytes of all their replicas.
+    /// The limit for the bytes of all replicas of these topics.
     pub bytes: u64,
 }
 
@@ -121,7 +121,7 @@ pub struct DiskLimit {
 pub struct MirrorConfig {
     /// The name of the mirror.
     pub name: String,
-    /// Whether the partitions have to end it.
+    /// Whether the topic is being promoted, so that its partitions have to end the mirror.
     pub is_promoting: bool,
 }
 

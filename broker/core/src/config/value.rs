@@ -6,7 +6,7 @@ use super::ConfigType;
 
 /// A type that settings can have.
 pub trait Value: Sized {
-    /// Its type in DescribeConfigs.
+    /// The type that DescribeConfigs reports for such a value.
     const KIND: ConfigType;
     /// The words that it consists of, if it is a choice.
     const WORDS: &'static [&'static str] = &[];

@@ -1,5 +1,9 @@
 //! What a backup has of the controller's state. It has no secret, and nothing about nodes or replicas.
 //! Fields may be added, but never changed or removed.
+//!
+//! A backup must be restorable into a cluster with other nodes, and must be safe to keep in a bucket. So it is not a
+//! snapshot of the image. It lists topics by their sizes and settings, and everything else as changes that a restore
+//! checks and applies again.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +24,7 @@ use crate::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use crate::config::topic::CleanupPolicy;
 use crate::config::{ConfigDef, Settings, table};
 
-/// The state of a cluster.
+/// The controller's state as a backup stores it.
 #[derive(Clone, PartialEq, Message)]
 pub struct SavedState {
     /// The topics of users, sorted by name.
@@ -41,42 +45,43 @@ pub struct SavedState {
     /// The clusters that it was restored from, the newest first.
     #[prost(bytes = "vec", repeated, tag = "6")]
     pub(super) origins: Vec<Vec<u8>>,
-    /// The first producer id that no node has got.
+    /// The first producer id that was not yet allocated to any node.
     #[prost(int64, tag = "7")]
     pub next_producer_id: i64,
-    /// Whether it is in the middle of a restore from its first origin, so that all the rest is incomplete.
+    /// Whether the cluster was being restored from its first origin when this was saved. The saved state is then
+    /// incomplete.
     #[prost(bool, tag = "8")]
     pub is_restoring: bool,
     /// The names of the mirrors that are not promoted. Their settings have secrets.
     #[prost(string, repeated, tag = "9")]
     pub mirrors: Vec<String>,
-    /// Which of the ACLs and quotas they have copied. Older releases would reject these among the other changes.
+    /// The ACLs and quotas that mirrors have copied. They are not in `changes`, where older releases would reject them.
     #[prost(message, repeated, tag = "10")]
     pub(super) copied_access: Vec<Change>,
 }
 
-/// A topic.
+/// A topic as a backup stores it.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SavedTopic {
-    /// Its id.
+    /// The topic's id.
     #[prost(bytes = "vec", tag = "1")]
     pub id: Vec<u8>,
-    /// Its name.
+    /// The topic's name.
     #[prost(string, tag = "2")]
     pub name: String,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     #[prost(uint32, tag = "3")]
     pub partitions: u32,
-    /// Its replication factor.
+    /// The topic's replication factor.
     #[prost(uint32, tag = "4")]
     pub replicas: u32,
     /// [`Topic::target_replicas`].
     #[prost(uint32, tag = "5")]
     pub target_replicas: u32,
-    /// Its own settings.
+    /// The topic's own settings.
     #[prost(btree_map = "string, string", tag = "6")]
     pub settings: Settings,
-    /// Where its partitions begin. A restore fills this in.
+    /// Where the topic's partitions begin. A restore fills this in.
     #[prost(message, repeated, tag = "7")]
     pub beginnings: Vec<Beginning>,
 }
@@ -84,10 +89,10 @@ pub struct SavedTopic {
 /// The highest ids that a cluster may have given out.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct UsedIds {
-    /// Of schemas.
+    /// The highest schema id.
     #[prost(int32, tag = "1")]
     pub schema: i32,
-    /// Of producers.
+    /// The highest producer id.
     #[prost(int64, tag = "2")]
     pub producer: i64,
 }
@@ -107,17 +112,18 @@ impl SavedState {
         state
     }
 
-    /// Returns the clusters that it was restored from, the newest first.
+    /// Returns the clusters that the saved state was restored from, the newest first.
     pub fn origins(&self) -> Vec<Uuid> {
         self.origins.iter().map(|id| uuid_of(id)).collect()
     }
 
-    /// Whether it has ACLs and a mirror, and does not say that the mirror has copied any. Earlier releases never did.
+    /// Whether some of the saved ACLs may have been copied by a mirror without being marked as such. Earlier releases
+    /// did not mark them.
     pub fn may_hide_copied_rights(&self) -> bool {
         !self.mirrors.is_empty() && self.copied_access.is_empty() && !self.acls().is_empty()
     }
 
-    /// Returns its schemas.
+    /// Returns the saved state's schemas.
     pub fn registry(&self) -> Registry {
         let mut registry = Registry::default();
         for change in &self.changes {
@@ -139,7 +145,8 @@ impl SavedState {
         self.changes.push(self.registry().raise_ids(used.schema));
     }
 
-    /// Takes the users, members and ACLs of a later state, and keeps only its own DENYs. Returns the ALLOWs that it has lost.
+    /// Replaces the users, group members and ACLs with those of a later state, but keeps this state's DENY rules.
+    /// Returns the ALLOW rules that were revoked since.
     pub fn take_rights_of(&mut self, later: &Self) -> Vec<Acl> {
         let mut kept = later.acls();
         let mut revoked = Vec::new();
@@ -163,7 +170,8 @@ impl SavedState {
         revoked
     }
 
-    /// Whether it has topics, settings, schemas or anything else that another state lacks, or has other rights.
+    /// Whether this state has a topic, setting, schema or other item that `other` lacks, or differs from it in ACLs,
+    /// users or group members.
     pub fn has_more_than(&self, other: &Self) -> bool {
         !self.items().is_subset(&other.items())
             || self.acls() != other.acls()
@@ -171,7 +179,7 @@ impl SavedState {
             || !self.members().eq(other.members())
     }
 
-    /// Returns the ids of the topics that may keep their records for another time in another state.
+    /// Returns the ids of the topics whose retention or cleanup policy may differ in `other`.
     pub fn topics_with_other_retention(&self, other: &Self) -> BTreeSet<Uuid> {
         let has_other_defaults = !self.retention_defaults().eq(other.retention_defaults());
         let of_other: BTreeSet<_> = other.topics.iter().map(|topic| (topic.uuid(), topic.retention())).collect();
@@ -278,7 +286,7 @@ fn acl_of(change: &Change) -> Option<Acl> {
 }
 
 impl UsedIds {
-    /// Raises each id to that of another cluster.
+    /// Raises each id to at least the one in `other`.
     pub fn include(&mut self, other: Self) {
         self.schema = self.schema.max(other.schema);
         self.producer = self.producer.max(other.producer);
@@ -300,7 +308,7 @@ impl SavedTopic {
         }
     }
 
-    /// Returns its id.
+    /// Returns the topic id.
     pub fn uuid(&self) -> Uuid {
         uuid_of(&self.id)
     }
@@ -310,7 +318,7 @@ impl SavedTopic {
         (RETENTION_MS.if_set(own), RETENTION_BYTES.if_set(own), CLEANUP_POLICY.if_set(own))
     }
 
-    /// Whether it has `remote.storage.enable=true`.
+    /// Whether the topic has `remote.storage.enable=true`.
     pub fn is_tiered(&self) -> bool {
         REMOTE_STORAGE_ENABLE.get(&self.settings)
     }

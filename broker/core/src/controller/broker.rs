@@ -11,17 +11,17 @@ use super::uuids::uuid_of;
 pub struct Broker {
     /// Node id.
     pub node_id: i32,
-    /// Id of its data directory.
+    /// Id of the broker's data directory.
     pub directory_id: Uuid,
-    /// Random number of its current run. An image that contains a process's own incarnation is not older than that process.
+    /// Random number of the broker's current run. An image that contains a process's own incarnation is not older than that process.
     pub incarnation: u64,
     /// Rack, if it has one.
     pub rack: Option<String>,
     /// Addresses for clients.
     pub listeners: Vec<Listener>,
-    /// Whether it is fenced: clients are not sent to it, and it gets no new partitions.
+    /// Whether the broker is fenced: clients are not sent to it, and it gets no new partitions.
     pub is_fenced: bool,
-    /// The feature levels that it supports.
+    /// The feature levels that the broker supports.
     pub supported: Supported,
 }
 
@@ -41,7 +41,7 @@ pub struct Listener {
 pub struct Registration {
     /// Node id.
     pub node_id: i32,
-    /// Id of its data directory.
+    /// Id of the broker's data directory.
     pub directory_id: Uuid,
     /// Random number of this run of its process.
     pub incarnation: u64,
@@ -56,9 +56,9 @@ pub struct Registration {
     /// Raft ids of the nodes that formed the cluster. Those that the first broker reports become the controller's Raft
     /// group.
     pub founders: Vec<u64>,
-    /// Raft id of the replica of the controller's log that it has given up in order to rejoin; 0 for none.
+    /// Raft id of the controller replica that the broker has discarded in order to rejoin; 0 for none.
     pub given_up: u64,
-    /// The feature levels that it supports.
+    /// The feature levels that the broker supports.
     pub supported: Supported,
 }
 

@@ -1,5 +1,8 @@
-//! What the controller writes into its log. A snapshot is the list of changes that turn an empty image into this one.
-//! Fields may be added, but never changed or removed.
+//! What the controller writes into its log. Fields may be added, but never changed or removed.
+//!
+//! The log holds the results of decisions, not the requests. So a replica of another release needs no decision logic to
+//! arrive at the same image. A snapshot uses the same messages: it is the list of changes that turn an empty image into
+//! the current one. The messages of a subject with its own folder are in its `stored.rs`.
 
 use prost::{Message, Oneof};
 
@@ -45,7 +48,7 @@ pub(super) struct Snapshot {
     pub(super) index: i64,
 }
 
-/// One change.
+/// One change of the image. `kind` is `None` if the change comes from a newer release.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Change {
     #[prost(
@@ -95,7 +98,8 @@ pub(super) enum Kind {
     AclRemoved(AclChange),
     #[prost(message, tag = "17")]
     Quota(QuotaChange),
-    /// In snapshots only, which lack the changes that were undone.
+    /// Sets the number of security changes so far. Only snapshots have this, because they omit changes that were
+    /// undone.
     #[prost(uint64, tag = "18")]
     SecurityEpoch(u64),
     #[prost(message, tag = "19")]
@@ -110,7 +114,7 @@ pub(super) enum Kind {
     Voters(NodeIds),
     #[prost(message, tag = "23")]
     Move(Move),
-    /// Only topic and partition count.
+    /// Removes the planned move of a partition. Only the move's topic and partition are set.
     #[prost(message, tag = "24")]
     MoveEnded(Move),
     #[prost(bool, tag = "25")]
@@ -202,7 +206,7 @@ pub(super) struct TopicChange {
     pub(super) target_replicas: u32,
 }
 
-/// Replicas are given by their Raft ids, which contain the node id.
+/// The stored form of a partition. Replicas are given by their Raft ids, which contain the node id.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct PartitionChange {
     #[prost(uint64, repeated, tag = "1")]

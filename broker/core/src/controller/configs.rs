@@ -65,7 +65,7 @@ enum Unnamed {
     Removed,
 }
 
-/// The room for resources that exist only because they have settings.
+/// The limits on resources that exist only because they have settings, and on the memory of long values.
 struct SettingBudgets {
     groups: ItemBudget,
     subscriptions: ItemBudget,
@@ -105,7 +105,8 @@ impl SettingBudgets {
         Ok(())
     }
 
-    /// Checks the settings that a resource gets in addition to those that it has `now`.
+    /// Checks the settings that a resource gets in addition to those that it has `now`, and counts a new resource
+    /// against its limit.
     fn take(&mut self, kind: ResourceType, resource: &str, now: &Settings, after: &Settings) -> Result<(), Rejection> {
         let added: Vec<&String> = after.keys().filter(|name| !now.contains_key(*name)).collect();
         if added.is_empty() {
@@ -303,7 +304,7 @@ fn invalid_request(message: String) -> Rejection {
     Rejection::new(ErrorCode::InvalidRequest, message)
 }
 
-/// Checks what needs no image, and returns the type of the resource.
+/// Checks the parts of an update that do not depend on the image, and returns the type of the resource.
 fn check_update(update: &ResourceUpdate<'_>, is_repeated: bool) -> Result<ResourceType, Rejection> {
     if is_repeated {
         return Err(invalid_request("Each resource must appear at most once.".to_owned()));

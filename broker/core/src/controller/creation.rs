@@ -1,4 +1,4 @@
-//! CreateTopics.
+//! CreateTopics, and the creation of topics for coordinators, mirrors and restores.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,7 @@ use crate::rejection::Rejection;
 /// added when brokers join.
 const DEFAULT_REPLICAS: usize = 3;
 
-/// Whether a topic has existed before.
+/// Whether a topic is new, or is restored from a backup.
 #[derive(Clone, Copy)]
 enum TopicOrigin {
     New,

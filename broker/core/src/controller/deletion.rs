@@ -16,8 +16,7 @@ use super::topics::is_internal;
 use crate::config::declared::topic::DELETE_PROTECTION;
 use crate::rejection::Rejection;
 
-/// Deletes topics. A topic that appears repeated, by name or by id, is not deleted and gets one result, because it is not
-/// clear which one was meant.
+/// Deletes topics. A topic that the request names more than once, by name or by id, is not deleted and gets one error.
 pub(super) fn delete(
     image: &Image,
     request: &DeleteTopicsRequest,

@@ -3,6 +3,9 @@
 //!
 //! No node runs a partition or serves a client below [`BASE_LEVEL`], so only the features above it need a check. A
 //! cluster at a lower level raises it at its start, and until then only the controller runs.
+//!
+//! A new level gets a constant and a method of the image here. The range of levels that this release supports is in
+//! `supported.rs`.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +54,7 @@ impl Supported {
         self.0.iter().map(|(name, levels)| finalized(name, *levels.end()))
     }
 
-    /// Checks that a broker supports the cluster's finalized levels.
+    /// Checks that a broker with these levels supports the cluster's finalized ones.
     pub(super) fn check(&self, image: &Image) -> Result<(), Rejection> {
         for (name, level) in &image.features {
             let what = match self.0.get(name) {

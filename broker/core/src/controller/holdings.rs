@@ -1,8 +1,11 @@
-//! The one list of what a cluster holds. Backups, restores and mirrors match on it, so a new kind has to be carried or reported by each.
+//! The list of all kinds of state that a cluster holds for its clients.
+//!
+//! Backups, restores and mirrors each have to copy a kind, or report that they do not. They all match on this enum, so
+//! a new kind does not compile until each of them handles it.
 
 use prost::Enumeration;
 
-/// A kind of thing that clients miss if a move leaves it behind. The numbers are stored.
+/// A kind of state that clients would miss if a restore or a migration did not copy it. The numbers are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Holding {
     /// ACLs.
@@ -32,7 +35,8 @@ pub enum Holding {
 }
 
 impl Holding {
-    /// Returns all kinds, each after those that it needs or that protect it.
+    /// Returns all kinds in the order in which they are restored: each comes after those that it needs or that protect
+    /// it.
     pub fn all() -> impl Iterator<Item = Self> {
         (0..).map_while(|number: i32| Self::try_from(number).ok())
     }

@@ -1,4 +1,11 @@
-//! The controller's state, which every broker has a copy of.
+//! The image: the controller's state as of one entry, of which every broker has a copy.
+//!
+//! Readers on all threads hold an image while the controller folds the next entry, and clients can create hundreds of
+//! thousands of topics, ACLs and schemas. Copying all that for each entry would be too slow. So an image is immutable
+//! once it is shared, and its large collections are persistent maps: the next image shares all that has not changed.
+//!
+//! Invariant: folding the result of `Image::as_changes` into an empty image gives the same state again. A snapshot
+//! consists of these changes and the image's position.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -71,7 +78,8 @@ pub struct Image {
     configured: BTreeMap<ResourceType, usize>,
     /// Users and ACLs.
     pub security: Arc<Security>,
-    /// The logins of browsers. They are apart from `security`, whose changes make every connection look again.
+    /// The logins of browsers. They are not part of `security`, because each change of that makes every connection
+    /// check its rights again.
     pub logins: Logins,
     /// The list of nodes, and planned moves.
     pub operations: Arc<Operations>,
@@ -371,7 +379,7 @@ impl Image {
         self.restore.phase() == Phase::Running
     }
 
-    /// Rejects what would get in the way of a restore, with an error after which clients try again.
+    /// Rejects a request while a cluster restore is running, with an error after which clients retry.
     pub(super) fn check_not_restoring(&self) -> Result<(), Rejection> {
         if !self.is_restoring() {
             return Ok(());

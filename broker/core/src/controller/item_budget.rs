@@ -1,4 +1,9 @@
-//! Counts what a request adds against the limit of the cluster.
+//! Limits the number of items of one kind, such as ACLs or users, that requests may add to the image.
+//!
+//! Every node keeps the whole image in memory, and a follower cannot reject an entry. So the leader enforces a fixed
+//! limit for each kind, and lowers it to what fits into the node with the least free memory.
+//!
+//! Invariant: a budget rejects only additions. Existing items stay, even if there are more than the limit.
 
 use highwater_protocol::error_code::ErrorCode;
 
@@ -6,16 +11,17 @@ use crate::rejection::Rejection;
 
 /// The memory that an ACL takes on each node. Users, quotas and settings take less.
 pub(super) const ITEM_BYTES: usize = 1280;
-/// This part of each limit needs no free memory. A quota or an ACL may be what ends the shortage.
+/// One in this many items of each limit is allowed without free memory, because a new quota or ACL may be what ends the
+/// shortage.
 const ALWAYS_ALLOWED_PART: usize = 100;
 
-/// The room for one kind of thing. A cluster may have more than the limit, from a release that had none.
+/// Counts the items of one kind against their limit. A cluster may exceed the limit if an earlier release had none.
 pub(super) struct ItemBudget {
     used: usize,
     limit: usize,
     /// The limit for nodes with enough memory.
     full_limit: usize,
-    /// The things, as in `ACLs`.
+    /// The name of the items in an error message, such as `ACLs`.
     what: &'static str,
 }
 
@@ -30,7 +36,7 @@ impl ItemBudget {
         Self { limit: fitting.clamp(self.full_limit / ALWAYS_ALLOWED_PART, self.full_limit), ..self }
     }
 
-    /// Takes the room for one more, or returns why there is none.
+    /// Counts one more item, or returns the rejection if the limit is reached.
     pub(super) fn take(&mut self) -> Result<(), Rejection> {
         let Self { used, limit, full_limit, what } = *self;
         if used >= limit {

@@ -5,8 +5,8 @@ use uuid::Uuid;
 use super::change::Change;
 use super::image::{Image, Partition};
 
-/// Notes which replicas have joined and left. A replica that does not vote has left only if all assigned replicas vote: an
-/// earlier report says nothing about replicas that leave to make room for them.
+/// Records which replicas have joined and left. A replica that does not vote has left only if all assigned replicas
+/// vote, because an earlier report says nothing about the replicas that they replace.
 pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, voters: &[u64]) -> Vec<Change> {
     let Some(before) = image.partition(topic_id, index) else { return Vec::new() };
     let mut partition = before.clone();

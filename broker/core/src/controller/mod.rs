@@ -1,7 +1,22 @@
-//! The controller machine: topics, settings, brokers, producer ids, feature levels and schemas.
+//! The controller machine: topics, settings, brokers, users, schemas and all else that the whole cluster agrees on.
 //!
-//! Its state is the [`Image`], which every broker reads. A request writes at most one command with all its changes, so they
-//! take effect together. [`requests`] lists what the controller can be asked.
+//! Every node needs this state for almost every request, and cannot ask another node each time. So the controller is a
+//! Raft group that all nodes follow, and its state is an immutable [`Image`] that each of them reads locally. The
+//! leader decides a request from its image, and appends one command with all resulting changes. Every node folds that
+//! command into its next image. [`requests`] lists what the controller can be asked.
+//!
+//! Each layer imports only those above it in this table, and no files import each other.
+//! `tests/machines/controller_layers.rs` checks both. A subject with a folder has files in several layers.
+//!
+//! | layer | files | content |
+//! |---|---|---|
+//! | base | `errors.rs`, `tracked_map.rs`, `topics.rs` and other helpers | nothing that knows the state |
+//! | stored | `change.rs`, `*/stored.rs` | the messages in the log and in snapshots |
+//! | image | `image.rs`, `partition.rs`, `broker.rs`, `*/state.rs` | the state, how it is folded, and lookups |
+//! | decisions | most other files | functions from an image and a request to changes and a reply |
+//! | requests | `requests.rs`, `reply.rs`, `decide.rs`, `forward`, this file | the commands and their dispatch |
+//!
+//! Invariant: only folding changes the image, and the changes of one request take effect together or not at all.
 
 pub mod backup;
 mod broker;
@@ -72,13 +87,13 @@ pub use self::registration::Registered;
 pub use self::reply::{Fenced, Reply};
 pub use self::requests::Request;
 
-/// The machine. `controller_machine.rs` implements the trait of all machines for it.
+/// The state machine of the controller. `controller_machine.rs` implements the `Machine` trait for it.
 #[derive(Default)]
 pub struct ControllerMachine {
     image: Arc<Image>,
-    /// Only the leader uses this, and it is not saved.
+    /// The nodes that new replicas avoid. Only the leader uses this, and it is not saved.
     avoided: AvoidedNodes,
-    /// This is not saved either.
+    /// The free memory of the nodes. Only the leader uses this, and it is not saved.
     free_memory: FreeMemory,
 }
 
@@ -88,7 +103,8 @@ impl ControllerMachine {
         self.avoided = nodes;
     }
 
-    /// Sets the free memory of the nodes, which limits what clients create. Restores and mirrors have to be complete.
+    /// Sets the free memory of the nodes, which limits what clients create. It does not limit restores and mirrors,
+    /// because their copies have to be complete.
     pub fn set_free_memory(&mut self, free_memory: FreeMemory) {
         self.free_memory = free_memory;
     }

@@ -53,9 +53,9 @@ pub struct Partition {
 pub struct LogEnd {
     /// Raft id of the replica.
     pub raft_id: u64,
-    /// Highest term that it knows.
+    /// The highest term that the replica knows.
     pub known_term: u64,
-    /// Last entry of its log.
+    /// Last entry of the replica's log.
     pub last: EntryId,
 }
 
@@ -64,7 +64,7 @@ pub struct LogEnd {
 pub struct SoleVoter {
     /// Raft id of the replica.
     pub raft_id: u64,
-    /// Its term, higher than all terms before.
+    /// The sole voter's term, higher than all terms before.
     pub term: u64,
     /// The last entry of its log when it was chosen.
     pub last: EntryId,
@@ -90,7 +90,7 @@ impl ReplicaId {
         Self { node_id: i32::try_from(raft_id >> 32).unwrap_or(i32::MAX), raft_id }
     }
 
-    /// Returns its number, which is unique in the cluster.
+    /// Returns the replica's number, which is unique in the cluster.
     pub fn number(self) -> u32 {
         u32::try_from(self.raft_id & u64::from(u32::MAX)).unwrap_or(0)
     }

@@ -31,7 +31,7 @@ pub struct AvoidedNodes {
     pub full: Vec<i32>,
 }
 
-/// What the heartbeats of the nodes say about their memory. Nodes that have not reported any do not limit the cluster.
+/// The free memory that the nodes report in their heartbeats. A node that has not reported any imposes no limit.
 #[derive(Default)]
 pub struct FreeMemory {
     /// The free memory of the fullest node.
@@ -141,13 +141,13 @@ impl<'a> Placement<'a> {
         self
     }
 
-    /// Lifts the limit of one request, for a topic that has grown by several.
+    /// Lifts the limit of partitions per request, for a copy of a topic that may have grown over several requests.
     pub(super) fn for_any_number_of_partitions(mut self) -> Self {
         self.capacity.partitions = usize::MAX;
         self
     }
 
-    /// Starts with the next topic, which has these partitions.
+    /// Resets the counts for the topic that is placed next, which already has these partitions.
     pub(super) fn start_topic(&mut self, partitions: &[Partition]) {
         for broker in &mut self.brokers {
             broker.of_topic = ReplicaCounts::default();

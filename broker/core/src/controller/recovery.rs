@@ -77,7 +77,8 @@ pub(super) fn begin_again(
     Ok(changes)
 }
 
-/// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.
+/// Returns the partition with a replica marked as the operator's choice. A replica that is still joining may be chosen
+/// too, because it can have the log of an earlier data directory of its node.
 fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Partition, Rejection> {
     let partition = if topic_id.is_nil() { None } else { image.partition(topic_id, index) };
     let Some(partition) = partition else {

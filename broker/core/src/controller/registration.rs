@@ -75,7 +75,7 @@ pub(super) fn register(
     (changes, Ok(Registered { cluster_id, controllers }))
 }
 
-/// Returns why a broker cannot register, and what to do.
+/// Checks that a broker may register. The error tells the operator what to do.
 fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
     let node_id = registration.node_id;
     let directory_id = registration.directory_id;

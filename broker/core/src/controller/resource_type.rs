@@ -26,7 +26,7 @@ impl ResourceType {
         }
     }
 
-    /// Returns its number in Kafka's protocol.
+    /// Returns the type's number in Kafka's protocol.
     pub fn number(self) -> i8 {
         match self {
             Self::Topic => 2,

@@ -5,11 +5,11 @@ use std::ops::RangeInclusive;
 
 use super::change::LevelsChange;
 
-/// The formats of peer messages and of files. Data stays in its format, so this level cannot be lowered.
+/// The feature that versions peer messages and files. Its level cannot be lowered, because data stays in its format.
 pub(super) const FORMATS: &str = "highwater.version";
-/// The newest level of this release.
+/// The highest level of `highwater.version` that this release supports.
 const HIGHEST_LEVEL: i16 = 17;
-/// Share groups at level 1, with dead letters at level 2.
+/// The feature that enables share groups at level 1, and their dead letters at level 2.
 pub(super) const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.

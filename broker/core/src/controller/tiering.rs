@@ -16,7 +16,7 @@ impl Image {
         REMOTE_STORAGE_ENABLE.get(self.settings(ResourceType::Topic, topic))
     }
 
-    /// Returns the names of all such topics.
+    /// Returns the names of all topics with `remote.storage.enable=true`.
     pub fn tiered_topics(&self) -> impl Iterator<Item = &str> {
         self.configured_resources(ResourceType::Topic).filter(|name| self.is_tiered(name))
     }

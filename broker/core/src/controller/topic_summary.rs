@@ -1,4 +1,6 @@
-//! What decisions need to know of all topics. The image keeps it up to date, so that no decision has to read them all.
+//! Aggregates over all topics, which the image updates with each change, so that no decision has to read all topics.
+//!
+//! Invariant: the summary is a function of the topics alone.
 
 use std::collections::BTreeMap;
 
@@ -6,21 +8,21 @@ use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::partition::{Partition, Topic};
 
-/// A function of the topics alone: snapshots do not contain it.
+/// Counts and indexes over all topics. They are derived from the topics, so snapshots do not contain them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct TopicSummary {
-    /// By node id, for the nodes that have replicas.
+    /// The replica counts of each node that has any replica.
     counts: BTreeMap<i32, ReplicaCounts>,
-    /// Each name with '.' or '_', after the name that metrics make of it.
+    /// For each topic with '.' or '_' in its name: the name as metrics spell it, and the real name.
     metric_names: RedBlackTreeSetSync<(String, String)>,
     /// For each topic that has any: the number of its partitions with replicas to add or remove.
     changing: RedBlackTreeMapSync<String, usize>,
 }
 
-/// What is assigned to a node.
+/// The numbers of replicas and of preferred leaderships that are assigned to a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct ReplicaCounts {
-    /// Partitions whose preferred leader it is.
+    /// Number of partitions that have the node as their preferred leader.
     pub(super) leaders: usize,
     pub(super) replicas: usize,
 }

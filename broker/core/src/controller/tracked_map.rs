@@ -1,4 +1,11 @@
 //! A sorted map that is copied in constant time, and compared with an earlier copy in the time of what has changed since.
+//!
+//! Nodes compare each new image with the last one, to find the topics and settings that they have to act on. Reading
+//! both maps would make every entry cost as much as the whole cluster. So the map also keeps a persistent list of its
+//! changed keys, which copies share. If the earlier copy's list is a tail of this one's, the keys before that tail are
+//! all that can differ. Otherwise the comparison reads both maps.
+//!
+//! Invariant: every change of an entry adds its key to the list.
 
 use std::borrow::Borrow;
 use std::collections::BTreeSet;
@@ -86,7 +93,7 @@ impl<K: Ord, V> Default for TrackedMap<K, V> {
     }
 }
 
-/// Only the entries count, not how they came about.
+/// Compares the entries, and ignores the lists of changes.
 impl<K: Ord, V: PartialEq> PartialEq for TrackedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         self.entries == other.entries

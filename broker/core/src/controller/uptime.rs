@@ -14,7 +14,7 @@ pub struct Uptime {
     /// The sum of all finished steps.
     #[prost(uint64, tag = "1")]
     pub ms: u64,
-    /// The most that the running step may add.
+    /// The maximum that the current step may add to `ms`.
     #[prost(uint64, tag = "2")]
     pub step_limit_ms: u64,
 }
@@ -25,7 +25,7 @@ pub struct UptimeStep {
     /// The uptime that the leader saw when it began to measure. The step is rejected if that has changed.
     #[prost(message, required, tag = "1")]
     pub from: Uptime,
-    /// The time that it has measured since.
+    /// The time that the leader has measured since `from`.
     #[prost(uint64, tag = "2")]
     pub elapsed_ms: u64,
     /// The limit of the next step.

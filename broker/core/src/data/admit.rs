@@ -1,4 +1,12 @@
 //! Decides whether a batch is accepted, and at which offset.
+//!
+//! A producer repeats a batch whenever it misses the answer, and reacts to each error code in its own way. So the order
+//! of the checks matters. A retry of a batch in the log is recognized before the checks that a newer setting could
+//! fail. After a temporary rejection, the producer's later batches get a retriable error, and not one for a sequence
+//! gap.
+//!
+//! Invariant: a batch is not appended twice while its producer is remembered, and an acknowledgement of a retry waits
+//! for the entry of the original (safety rule 8).
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
@@ -284,7 +292,8 @@ fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
     Rejection::new(ErrorCode::LeaderNotAvailable, message)
 }
 
-/// Clients retry after this code, and know that the batch was not written.
+/// Returns the rejection of a new producer in a full partition. Clients retry after its code, and know that the batch
+/// was not written.
 fn too_many_producers(limit: usize) -> Rejection {
     let idle_seconds = CROWDED_EXPIRATION_MS / 1000;
     let message = format!(

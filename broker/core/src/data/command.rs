@@ -17,17 +17,17 @@ pub(super) struct Command {
     pub(super) log_start: Option<i64>,
     #[prost(int64, repeated, tag = "2")]
     pub(super) expired_producers: Vec<i64>,
-    /// In force from this entry on: 0 is fsync, 1 is os.
+    /// The flush mode from this entry on: 0 is fsync, 1 is os.
     #[prost(int32, optional, tag = "3")]
     pub(super) flush_mode: Option<i32>,
     #[prost(message, optional, tag = "4")]
     pub(super) tier: Option<Tier>,
-    /// Drops all rows.
+    /// Drops all rows of the manifest.
     #[prost(bool, tag = "5")]
     pub(super) untiers: bool,
     #[prost(bool, tag = "6")]
     pub(super) ends_restore: bool,
-    /// This and all below make it a mirrored partition.
+    /// A mirror's progress. This field, `stop`, `clears_stop` and `ends_mirror` each mark the partition as mirrored.
     #[prost(message, optional, tag = "7")]
     pub(super) progress: Option<Progress>,
     #[prost(message, optional, tag = "8")]
@@ -36,12 +36,12 @@ pub(super) struct Command {
     pub(super) clears_stop: bool,
     #[prost(bool, tag = "10")]
     pub(super) ends_mirror: bool,
-    /// Makes this command a time mark: at least so long has passed since the previous one.
+    /// Makes this command a time mark: at least this many ms have passed since the previous mark.
     #[prost(uint64, optional, tag = "11")]
     pub(super) elapsed_ms: Option<u64>,
 }
 
-/// A snapshot.
+/// A snapshot of the data machine.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Snapshot {
     #[prost(int64, tag = "1")]
@@ -50,7 +50,7 @@ pub(super) struct Snapshot {
     pub(super) log_start: i64,
     #[prost(message, repeated, tag = "3")]
     pub(super) producers: Vec<SavedProducer>,
-    /// 0 is fsync, 1 is os.
+    /// The flush mode: 0 is fsync, 1 is os.
     #[prost(int32, tag = "4")]
     pub(super) flush_mode: i32,
     #[prost(message, repeated, tag = "5")]

@@ -11,7 +11,7 @@ pub struct Copies {
     pub ready: Vec<BytesMut>,
     /// The offset after the ready ones.
     next: Offset,
-    /// The batch that begins there, if it is known.
+    /// The batch that begins at `next`. It is held back, because it may still be extended over a gap.
     held: Option<BytesMut>,
 }
 

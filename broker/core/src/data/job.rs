@@ -9,7 +9,7 @@ use highwater_protocol::records::marker::TransactionMarker;
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 
-/// What an accepted request of a job leads to.
+/// What the machine does for an accepted request of a tiering or mirror job.
 pub(super) enum JobDecision {
     /// Append an entry, and answer [`Reply::Noted`] once it is committed.
     Append(Append),

@@ -1,8 +1,16 @@
 //! The data machine: the state of one partition of a user topic.
 //!
-//! Its state is the next offset, the log start, the last batches of every idempotent producer, the open transactions, and the
-//! [manifest](crate::manifest) of its objects in the bucket. A [`mirror`] adds how far it has come.
-//! The leader also runs the [queues](crate::queue) of the partition, as soft state.
+//! The log holds the records, but a leader needs more than that to accept the next batch: its offset, whether it is a
+//! retry, and whether its transaction is open. A new leader needs the same at once. So every replica folds this state
+//! from the batches and commands in the log: the next offset, the log start, the last batches of every idempotent
+//! producer, the open transactions, and the [manifest](crate::manifest) of the objects in the bucket. A [`mirror`] adds
+//! how far it has copied.
+//!
+//! The leader also has soft state, which it loses when it steps down: the [queues](crate::queue) of the partition, the
+//! batches that wait for the verification of their transaction, and its timers.
+//!
+//! Invariant: `log_start <= last stable offset <= next_offset`, and each batch in the log starts at the offset at which
+//! the one before it ends.
 
 mod admit;
 mod causes;
@@ -92,7 +100,8 @@ pub enum Request {
         bad_timestamps: Vec<i32>,
         /// A reason to reject the batch, unless it is already in the log.
         bad_schema: Option<Box<Objection>>,
-        /// Whether it has dead letters of a node. Their records were accepted once, so the topic's size limit does not apply.
+        /// Whether the batch holds dead letters that a node writes. Their records were accepted once, so the topic's
+        /// size limit does not apply.
         has_dead_letters: bool,
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
         transaction: Option<BatchTransaction>,
@@ -137,7 +146,7 @@ pub enum Request {
 }
 
 declare_replies! {
-    /// The answer to a request.
+    /// Any reply of the data machine.
     #[derive(Clone, PartialEq, Eq, Debug)]
     pub enum Reply {
         /// The batch is in the log.
@@ -178,7 +187,7 @@ declare_replies! {
     }
 }
 
-/// The machine.
+/// The state machine of one partition of a user topic.
 #[derive(Default)]
 pub struct DataMachine {
     next_offset: Offset,
@@ -188,7 +197,8 @@ pub struct DataMachine {
     transactions: Transactions,
     flush_mode: FlushMode,
     manifest: Arc<Manifest>,
-    /// Only a restore writes to the log, from its first entry until its command.
+    /// Whether the partition is being restored. From its first entry until the command that ends the restore, only the
+    /// restore writes to the log.
     is_restoring: bool,
     mirror: Option<Box<Mirrored>>,
     verifications: Verifications<ProducedBatch>,
@@ -200,7 +210,8 @@ pub struct DataMachine {
     producer_rejected_at: Option<Monotonic>,
     /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
     rejected_at: Option<Monotonic>,
-    /// Until then this leader rejects records, because they would miss the last backup of a topic that is being deleted.
+    /// Until this time the leader rejects records, because they would miss the last backup of a topic that is being
+    /// deleted.
     closed_until: Monotonic,
 }
 
@@ -436,7 +447,7 @@ impl DataMachine {
         Snapshot { next_offset, log_start, is_restoring: true, ..Snapshot::default() }.encode_to_vec()
     }
 
-    /// Wakes those who wait at a queue, if the decision appends a batch.
+    /// Wakes requests that wait for records of a queue, if the decision appends a batch.
     fn wake_queues(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         if !self.queues.is_empty() && matches!(out.append, Some(Append::Batch(_))) {
             let others = out.replies.len();

@@ -2,6 +2,10 @@
 //! client may have in flight.
 //!
 //! This is replicated state, except for the times at which the producers were last active.
+//!
+//! A producer numbers its records, and repeats a batch whose answer it has missed. The leader compares each batch with
+//! the window, and so finds a retry with its original offset, or a gap. Every replica folds the windows from the
+//! headers in the log, so a new leader recognizes the same retries.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,7 +22,7 @@ const WINDOW: usize = 5;
 /// ahead.
 const MAX_BEFORE_WINDOW: i32 = i32::MAX / 2;
 
-/// How long a producer stays at least after its last transaction.
+/// The minimum time for which a producer is remembered after its last transaction.
 const KEPT_AFTER_MARKER_MS: u64 = 3_600_000;
 
 /// A producer, as DescribeProducers shows it.
@@ -129,17 +133,18 @@ pub(super) enum SequenceCheck {
     OutOfOrder { expected: i32 },
 }
 
-/// When a producer counts as idle.
+/// The conditions under which a producer counts as idle, and is removed.
 #[derive(Clone, Copy)]
 pub(super) struct IdleRule {
     pub(super) now: Monotonic,
     /// A producer is idle if this leader has received no batch from it for this long.
     pub(super) expiration_ms: u64,
-    /// Without transactions, it is also idle if its last batch is below this index.
+    /// A producer without transactions is also idle if its last batch is below this index.
     pub(super) old_below: Index,
     /// The leader's term.
     pub(super) term: LeaderEpoch,
-    /// If it last wrote before this time and before that term, the leader waits only as long as clients retry.
+    /// For a producer that last wrote before this time and before `term`, the leader waits only as long as clients
+    /// retry.
     pub(super) expired_before: Timestamp,
 }
 
@@ -240,8 +245,8 @@ impl Producers {
         idle.into_iter().take(limit).map(|(_, id)| id).collect()
     }
 
-    /// A producer with an open transaction is not idle. One whose transaction has ended stays for at least an hour, because a
-    /// repeated marker may still come.
+    /// Whether a producer is idle. One with an open transaction never is. One whose transaction has ended stays for at
+    /// least an hour, because a repeated marker may still come.
     fn is_idle(&self, id: i64, state: &ProducerState, transactions: &Transactions, rule: IdleRule) -> bool {
         let IdleRule { now, mut expiration_ms, old_below, term, expired_before } = rule;
         let last_entry = state.batches.back().map(|last| last.entry);
@@ -286,7 +291,7 @@ impl Producers {
         self.known.len() < limit || self.knows(producer)
     }
 
-    /// Whether there are so many producers that idle ones are removed early.
+    /// Whether the partition has enough producers for idle ones to be removed early.
     pub(super) fn is_crowded(&self) -> bool {
         self.known.len() >= CROWDED_PRODUCERS
     }

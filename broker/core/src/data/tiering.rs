@@ -9,9 +9,10 @@ use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext};
 use crate::manifest::{MAX_ROWS, Tier};
 
-/// A request of a job. Each is answered with [`Reply::Noted`] once it is committed, or as it says.
+/// A request of a job that uploads or restores records. Unless its variant says otherwise, the reply is
+/// [`Reply::Noted`] once it is committed.
 pub enum TieringRequest {
-    /// Add rows.
+    /// Add rows to the manifest.
     Tier(Tier),
     /// Drop all rows, and the records below an offset.
     Untier {
@@ -31,7 +32,7 @@ pub enum TieringRequest {
 }
 
 impl DataMachine {
-    /// Rejects records until then, with an error after which producers try again.
+    /// Rejects records until `time`, with an error after which producers retry.
     pub fn close_until(&mut self, time: Monotonic) {
         self.closed_until = time;
     }

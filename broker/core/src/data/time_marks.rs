@@ -9,11 +9,11 @@ use prost::Message;
 
 use super::limits::CROWDED_EXPIRATION_MS;
 
-/// The commands that have said how much time has passed, oldest first. Only the first may be older than clients retry.
+/// The time marks of a log, oldest first. Only the first may be older than the time for which clients retry.
 #[derive(Default)]
 pub(super) struct TimeMarks(pub(super) Vec<TimeMark>);
 
-/// One such command, as a snapshot stores it.
+/// A command that has recorded elapsed time, as a snapshot stores it.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct TimeMark {
     #[prost(uint64, tag = "1")]

@@ -13,7 +13,7 @@ use crate::producer::ProducerIdAndEpoch;
 pub struct WriteMarkers {
     /// The transactional id, for the answer.
     pub transactional_id: Arc<str>,
-    /// What to tell the partitions.
+    /// The marker that each partition has to write.
     pub marker: WriteMarker,
     /// The partitions that have not answered yet.
     pub partitions: Vec<ListedPartition>,
@@ -43,6 +43,7 @@ pub struct ListedPartition {
     pub topic_id: Uuid,
     /// Partition number.
     pub partition: i32,
-    /// Index of a controller's image that had the topic. Only an image that is as new can say that it was deleted.
+    /// The index of a controller image that contained the topic. Only an image at least as new can prove that the topic
+    /// was deleted.
     pub listed_at: u64,
 }

@@ -1,5 +1,11 @@
-//! Effects: what one machine wants done in another partition. The node carries them there, repeats them until there is an
-//! answer, and submits the answer to the machine as an ordinary request.
+//! Effects: what one machine wants done in another partition.
+//!
+//! A transaction or a queue involves several partitions, but a machine does no I/O, and no thread may hold the locks of
+//! two replicas. So a decision returns an effect as a value. The node carries it to the other partition, and submits
+//! the answer to the machine as an ordinary request. An effect may be lost or arrive twice: the machine sends it again
+//! until there is an answer, and the receiver ignores a repetition.
+//!
+//! Invariant: an effect leaves only once the entry that it depends on has reached the condition that the machine names.
 
 mod marker;
 mod verify;
@@ -10,7 +16,7 @@ pub use self::marker::{ListedPartition, WriteMarker, WriteMarkers};
 pub use self::verify::{VerificationId, Verify};
 use crate::queue::{DropReason, Origin, QueueId, StoreRequest};
 
-/// An effect.
+/// Something that a machine asks its node to do outside its own partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Effect {
     /// Asks the coordinator to verify that this partition belongs to a transaction.
@@ -24,9 +30,9 @@ pub enum Effect {
     /// Tells the leaders of partitions that these queues were reset or deleted. It is sent once: a leader that misses it
     /// learns from its next save (queue rule 6).
     QueuesReplaced(Vec<QueueId>),
-    /// Tells the leaders of partitions that these queues have unwritten letters, which a new leader does not know.
+    /// Tells the leaders of partitions that these queues have unwritten dead letters, which a new leader does not know.
     DeadLettersWait(Vec<QueueId>),
-    /// Has the dead letters of a queue written. The origin is that of its group.
+    /// Asks the node to write the dead letters of a queue. The origin is that of the queue's group.
     WriteDeadLetters(Arc<QueueId>, Origin),
     /// Logs that a queue hands out no new records, because it has as many delayed ones as it may.
     LogFullQueue(Arc<QueueId>),

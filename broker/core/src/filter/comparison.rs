@@ -114,7 +114,7 @@ impl<'de> Visitor<'de> for FirstStep<'_> {
         to.write_str("an array or an object")
     }
 
-    /// The default would copy the text into an error.
+    /// Finds nothing in a string. The default implementation would copy the whole string into an error.
     fn visit_str<E>(self, _: &str) -> Result<Self::Value, E> {
         Ok(BTreeMap::new())
     }

@@ -6,7 +6,7 @@
 
 use prost::Message;
 
-/// The size that counts for a range beside its reason, in a message or in an entry.
+/// The estimated size of a range in a message or an entry, without its reason.
 const RANGE_BYTES: usize = 128;
 
 /// Consecutive records that have failed in the same way.
@@ -18,13 +18,13 @@ pub struct FailedRange {
     /// Last offset.
     #[prost(int64, tag = "2")]
     pub last: i64,
-    /// How often they were delivered.
+    /// How often the records were delivered.
     #[prost(uint32, tag = "3")]
     pub attempts: u32,
     /// When the last of them was given up, in ms since 1970.
     #[prost(int64, tag = "4")]
     pub failed_at: i64,
-    /// Why they were given up.
+    /// Why the records were given up.
     #[prost(string, tag = "5")]
     pub reason: String,
     /// 0 if all records of the range have failed. Otherwise it was merged, and at most this many have.
@@ -33,24 +33,24 @@ pub struct FailedRange {
 }
 
 impl FailedRange {
-    /// Whether it has finished records, too.
+    /// Whether the range was merged from several, so that it may also cover records that have not failed.
     pub fn is_merged(&self) -> bool {
         self.merged_records > 0
     }
 
-    /// Returns how many of its records have failed.
+    /// Returns how many of the range's records have failed.
     pub fn records(&self) -> i64 {
         if self.is_merged() { self.merged_records } else { self.offsets() }
     }
 
-    /// Returns its part between two offsets, if it has one.
+    /// Returns the part of the range between two offsets, if there is one.
     pub fn within(&self, first: i64, last: i64) -> Option<Self> {
         let mut part = Self { first: self.first.max(first), last: self.last.min(last), ..self.clone() };
         part.merged_records = self.merged_records.min(part.offsets());
         (part.first <= part.last).then_some(part)
     }
 
-    /// Returns one range for itself, a later range, and all offsets between them.
+    /// Returns one range that covers this range, a later one, and all offsets between them.
     pub(crate) fn merge(&self, later: &Self) -> Self {
         let mut merged = Self {
             first: self.first,

@@ -41,9 +41,9 @@ pub struct Run {
     pub batch: i64,
     /// Number of records in the batch.
     pub batch_records: usize,
-    /// Their timestamp, if it was asked for and they have one. Else 0 or less.
+    /// The timestamp of the records, if it was asked for and they have one. Otherwise 0 or less.
     pub timestamp: i64,
-    /// When they are due, or 0.
+    /// When the records are due, or 0.
     pub deliver_at: i64,
 }
 
@@ -179,7 +179,7 @@ fn is_compressed(header: &BatchHeader) -> bool {
     header.compression().is_ok_and(|codec| codec != Compression::None)
 }
 
-/// Whether the header of a batch does not say enough.
+/// Whether the records of a batch have to be decoded, because its header does not tell their offsets or times.
 fn needs_records(header: &BatchHeader, wanted: &Wanted, config: &TopicConfig) -> bool {
     let has_holes = header.next_offset().0 - header.base_offset != i64::from(header.count);
     has_holes || wanted.needs_timestamps || config.delays_delivery

@@ -25,7 +25,7 @@ pub struct QueueRequest {
 
 /// The kinds of [`QueueRequest`]. To take records: `Peek`, read them without the replica's lock, then `Lock`.
 pub enum Action {
-    /// Asks what to read for at most so many records. The view is the published one.
+    /// Asks which offsets to read in order to take at most this number of records. The view is the published one.
     Peek(View, usize),
     /// Begins a queue at this offset, after [`QueueReply::FindStart`].
     Begin(Offset),
@@ -46,11 +46,11 @@ pub enum Action {
     SettleEach(Vec<(Offset, Claim)>),
     /// Ends all locks of a holder.
     Release(Holder),
-    /// Makes the records due that wait for a retry.
+    /// Makes all records due that wait for a retry.
     EndBackoffs,
     /// Asks which records wait for their dead letters. The reply waits until that is saved.
     DeadLetters,
-    /// Finishes records whose letters were written, or given up.
+    /// Finishes records whose dead letters were written, or given up.
     DeadLettersDone {
         /// The generation of [`DeadLetters`].
         generation: Generation,
@@ -78,7 +78,7 @@ pub struct LogState {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Holder(pub u64);
 
-/// How much to take, and for how long.
+/// How many records one take may lock, and for how long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
     /// Most records. [`Mode::Batches`] may exceed it.
@@ -89,7 +89,8 @@ pub struct Limits {
     pub mode: Mode,
     /// How long the locks last.
     pub lock: LockTime,
-    /// Whether the same answer has records of other queues. It then gets none that have failed often.
+    /// Whether the same response has records of other queues. It then gets no records that have failed often, because
+    /// those are isolated.
     pub has_others: bool,
 }
 
@@ -107,29 +108,29 @@ pub enum Mode {
 /// How long a lock lasts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LockTime {
-    /// As the group's settings say.
+    /// The lock lasts as long as the group's settings say.
     OfGroup,
     /// This many ms.
     Millis(u64),
-    /// Until it is settled or released. Its end is no failed attempt.
+    /// The lock lasts until the record is settled or released. A release does not count as a failed attempt.
     Unlimited,
 }
 
-/// What became of some records.
+/// A holder's verdict on a range of records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settlement {
     /// First offset.
     pub first: i64,
     /// Last offset.
     pub last: i64,
-    /// What became of them.
+    /// The verdict on all records from `first` to `last`.
     pub verdict: Verdict,
 }
 
 /// What a holder says about a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It is finished.
+    /// The record was processed.
     Done,
     /// The client found no record at its offset.
     Gap,
@@ -155,7 +156,7 @@ pub enum Verdict {
     Renew(LockTime),
 }
 
-/// What somebody without a session says about one record.
+/// A request about one record, from a caller without a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Claim {
     /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the log
@@ -189,7 +190,7 @@ pub struct LockedRange {
     pub attempts: u32,
     /// The time of the last [`Verdict::Failed`], or 0.
     pub not_before: i64,
-    /// Whether they were sent again by hand, so that their age does not count.
+    /// Whether the records were sent again by hand, so that their age does not count.
     pub is_resent: bool,
 }
 
@@ -198,9 +199,9 @@ pub struct LockedRange {
 pub struct Locked {
     /// The records, in ascending order. There may be none.
     pub ranges: Vec<LockedRange>,
-    /// Names their locks.
+    /// The id with which the records are settled.
     pub lock: LockId,
-    /// Whether they have failed often, so that the answer must get no others.
+    /// Whether the records have failed often, so that the response must contain no others.
     pub is_isolated: bool,
 }
 
@@ -218,11 +219,11 @@ pub struct DeadLetters {
 /// A record that was given up.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeadRecord {
-    /// Its offset.
+    /// The record's offset.
     pub offset: i64,
-    /// How often it was delivered.
+    /// How often the record was delivered.
     pub attempts: u32,
-    /// Why it was given up.
+    /// Why the record was given up.
     pub reason: Arc<str>,
 }
 
@@ -249,7 +250,7 @@ pub enum QueueReply {
     Failed(QueueError),
 }
 
-/// What to read for a take.
+/// The offsets that a caller has to read before it can lock records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wanted {
     /// The offsets. The first is available.
@@ -279,7 +280,7 @@ pub enum DropReason {
     Attempts,
     /// The records were older than the maximum age.
     Age,
-    /// Retention or DeleteRecords came first.
+    /// Retention or DeleteRecords removed the records before they were finished.
     Retention,
     /// A client has reported them as a gap.
     Gap,
@@ -295,7 +296,7 @@ impl QueueError {
 }
 
 impl DropReason {
-    /// Returns its name in metrics.
+    /// Returns the reason's name in metrics.
     pub fn name(self) -> &'static str {
         match self {
             Self::Rejected => "rejected",

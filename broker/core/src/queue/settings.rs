@@ -11,7 +11,8 @@ use crate::config::share::{IsolationLevel, LetterFailure, OffsetReset, ShareConf
 use crate::controller::image::ResourceType;
 use crate::controller::subscriptions::{DeliverySettings, Exhausted, Owner, Subscription};
 
-/// The back-off and the attempts of a group that our tools have created. Its last attempt comes 17 minutes after the first.
+/// The first back-off of a group that our tools have created. With `TOOLS_ATTEMPTS`, the last attempt comes 17 minutes
+/// after the first.
 const TOOLS_BACKOFF_MS: i64 = 2_000;
 const TOOLS_ATTEMPTS: i32 = 10;
 
@@ -85,7 +86,7 @@ pub struct DeadLetterSettings {
     pub copies: bool,
     /// Whether a letter that cannot be written is given up after five tries.
     pub drops_on_failure: bool,
-    /// Without one, the node writes with its own rights.
+    /// The user with whose rights the dead letters are written. Without one, the node writes with its own rights.
     pub owner: Option<Owner>,
     /// Whether the topic has to have `errors.deadletterqueue.group.enable=true`.
     pub needs_consent: bool,
@@ -100,7 +101,8 @@ impl QueueSettings {
         }
     }
 
-    /// The settings of the group do not count. Without a subscription that it can use, the queue gives up no record.
+    /// Returns the settings of a subscription's queue, for which those of the group do not apply. Without a usable
+    /// subscription, the queue gives up no record.
     fn of_subscription(cluster: &Cluster, id: &QueueId) -> Self {
         let subscription = cluster.image.subscription(&id.group);
         let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());

@@ -17,7 +17,8 @@ pub struct QueueId {
     pub partition: i32,
 }
 
-/// Who drives the queues of a group, or has created the group. The latter decides about the defaults of its settings.
+/// The kind of caller that uses a group's queues. The origin of the group's creator decides the defaults of its
+/// settings.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 #[repr(i32)]
 pub enum Origin {
@@ -90,13 +91,13 @@ pub struct StoredRange {
 /// A record that waits for its time outside the window.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct DelayedRecord {
-    /// Its offset.
+    /// The record's offset.
     #[prost(int64, tag = "1")]
     pub offset: i64,
     /// Number of attempts that have failed.
     #[prost(uint32, tag = "2")]
     pub attempts: u32,
-    /// When it is due, in ms since 1970.
+    /// When the record is due, in ms since 1970.
     #[prost(int64, tag = "3")]
     pub not_before: i64,
 }
@@ -138,13 +139,14 @@ pub struct Save {
     /// Delayed records that are new or changed since the last confirmed save.
     #[prost(message, repeated, tag = "3")]
     pub delayed: Vec<DelayedRecord>,
-    /// Offsets that are no longer delayed since then. The coordinator may never have had them.
+    /// Offsets whose delay has ended since the last confirmed save. The coordinator may never have had them.
     #[prost(int64, repeated, tag = "4")]
     pub undelayed: Vec<i64>,
-    /// Ranges of failed records that are new or changed since then.
+    /// Ranges of failed records that are new or changed since the last confirmed save.
     #[prost(message, repeated, tag = "5")]
     pub failed: Vec<FailedRange>,
-    /// The first offsets of those that no longer exist. The coordinator may never have had them.
+    /// The first offsets of the failed ranges that were removed since the last confirmed save. The coordinator may
+    /// never have had them.
     #[prost(int64, repeated, tag = "6")]
     pub no_longer_failed: Vec<i64>,
 }
@@ -161,13 +163,13 @@ pub struct Loaded {
     /// The queue.
     #[prost(message, required, tag = "3")]
     pub queue: StoredQueue,
-    /// All its delayed records.
+    /// All delayed records of the queue.
     #[prost(message, repeated, tag = "4")]
     pub delayed: Vec<DelayedRecord>,
     /// The id of the subscription that the group belongs to. Empty for other groups.
     #[prost(bytes = "vec", tag = "5")]
     pub subscription_id: Vec<u8>,
-    /// All its failed records, in ascending order.
+    /// All failed records of the queue, in ascending order.
     #[prost(message, repeated, tag = "6")]
     pub failed: Vec<FailedRange>,
 }
@@ -211,8 +213,8 @@ impl Origin {
         if is_from_highwater && image.has_safe_queues() { Self::Tools } else { Self::Members }
     }
 
-    /// Whether it is one of Highwater's own entrances. Their groups begin at the first record, and leave out aborted
-    /// ones.
+    /// Whether the caller uses Highwater's HTTP API or client. Their groups begin at the first record, and skip aborted
+    /// records.
     pub fn is_own_tool(self) -> bool {
         matches!(self, Self::Http | Self::Tools)
     }

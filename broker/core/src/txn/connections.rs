@@ -30,7 +30,8 @@ impl Connections {
         Self { elected, last_used: BTreeMap::new() }
     }
 
-    /// Whether the client may have repeated what arrives on this connection.
+    /// Whether a request on this connection may be a delayed one, which the client has already repeated on a newer
+    /// connection.
     pub(super) fn is_outdated(&self, id: &str, connection: Connection) -> bool {
         self.last_used.get(id).map_or(connection.opened < self.elected, |last| connection < *last)
     }

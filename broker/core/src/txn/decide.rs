@@ -18,7 +18,7 @@ use crate::machine::LeaderContext;
 use crate::memory::MemoryRoom;
 use crate::producer::ProducerIdAndEpoch;
 
-/// The result of looking at a request.
+/// What the coordinator does with a request.
 pub(super) enum TxnVerdict {
     /// The state stays as it is.
     Reply(Reply),

@@ -12,6 +12,9 @@
 //! number of its decision.
 //!
 //! Requests that depend on the end of a transaction wait for it, where Apache Kafka answers CONCURRENT_TRANSACTIONS.
+//!
+//! Invariant: a decided result never changes, and an id begins no new transaction until all partitions have confirmed
+//! their markers (transaction rules 2 and 6).
 
 mod connections;
 mod decide;
@@ -58,7 +61,7 @@ const ID_BYTES: usize = 512;
 /// The memory of a partition in an open transaction.
 const PARTITION_BYTES: usize = 160;
 
-/// The machine.
+/// The state machine of a transaction coordinator: one partition of `__transaction_state`.
 #[derive(Default)]
 pub struct TxnMachine {
     next_offset: Offset,
@@ -446,7 +449,7 @@ struct Snapshot {
     transactions: Vec<SavedTransactionalId>,
 }
 
-/// A transactional id: its last record, and what its entries say beside that.
+/// A transactional id in a snapshot: its last record, and the entries that began and decided its transaction.
 #[derive(Clone, PartialEq, Message)]
 struct SavedTransactionalId {
     #[prost(bytes = "vec", tag = "1")]

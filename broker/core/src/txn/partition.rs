@@ -2,6 +2,13 @@
 //!
 //! This is replicated state of the data machine and the group machine. A transaction opens with its first batch and ends
 //! with its marker.
+//!
+//! Consumers of committed records must not read beyond the first offset of the oldest open transaction, which is the
+//! last stable offset. A coordinator sends a marker until it is confirmed, so a copy may arrive during the producer's
+//! next transaction. Each marker therefore carries the number of its decision, and the log remembers the last one.
+//!
+//! Invariant: a marker whose decision number is not above the producer's last one is not written again (transaction
+//! rule 3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +35,7 @@ pub(crate) struct ProducerInLog {
     pub(crate) decision: DecisionNumber,
     /// The coordinator's term in its last marker; -1 if there was none.
     pub(crate) coordinator_epoch: i32,
-    /// The offset of that marker.
+    /// The offset of the producer's last marker.
     marker_offset: Offset,
     /// The newest timestamp of its open transaction. Its marker gets the same: with the time of the broker, each transaction with
     /// old records would begin a new segment.
@@ -73,9 +80,9 @@ impl Transactions {
         self.open.first().map_or(end, |(first, _)| log_start.max(*first))
     }
 
-    /// Builds the marker that ends a transaction, at the end of the log. The decision decides whether it is new, not its epoch:
-    /// with older clients, the next transaction has the same one. Returns `None` if the log has it already. A new marker is
-    /// written even if the producer has nothing here, because its commit proves that this replica leads.
+    /// Builds the marker that ends a transaction, or returns `None` if the log has it already. A marker is new if its
+    /// decision number is, whatever its epoch: with older clients, the next transaction has the same epoch. A new
+    /// marker is written even if the producer has no records here, because its commit proves that this replica leads.
     pub(crate) fn marker(
         &self,
         marker: &WriteMarker,
@@ -253,8 +260,8 @@ impl Transactions {
         }
     }
 
-    /// Forgets the producers whose last marker is the oldest, once there are twice as many as to keep. Those with an open
-    /// transaction stay.
+    /// Forgets all but the `kept` producers with the newest markers, once there are twice that many. Producers with an
+    /// open transaction stay.
     pub(crate) fn forget_oldest(&mut self, kept: usize) {
         if self.producers.len() < 2 * kept {
             return;

@@ -23,7 +23,7 @@ pub(super) struct WaitingRequest {
     pub(super) token: Token,
     pub(super) request: Request,
     pub(super) connection: Option<Connection>,
-    /// When it is rejected. `None` if it has not waited yet.
+    /// When the request times out, or `None` if it has not waited yet.
     pub(super) until: Option<Monotonic>,
 }
 

@@ -19,10 +19,10 @@ pub(super) const EPOCH_USED_UP: i16 = i16::MAX - 1;
 /// Records are written in this version.
 const RECORD_VERSION: i16 = 1;
 
-/// Where a transactional id is in its life.
+/// The phase of a transactional id.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum TxnPhase {
-    /// It has a producer, and has had no transaction since.
+    /// The id has a producer, which has not begun a transaction yet.
     #[default]
     Empty,
     /// A transaction is open.
@@ -57,7 +57,7 @@ pub(super) struct Transaction {
     pub(super) partitions: BTreeMap<(Uuid, i32), ListedPartition>,
     /// The entry with which the transaction began.
     pub(super) began: EntryId,
-    /// The entry that decided the result. It is the number of the markers.
+    /// The entry that decided the result. The markers carry it as their decision number.
     pub(super) decided: EntryId,
 }
 
@@ -123,7 +123,7 @@ impl Transaction {
         Self { producer, next: None, phase, changed: now, partitions: BTreeMap::new(), ..self.clone() }
     }
 
-    /// The number of its markers.
+    /// Returns the decision number that the transaction's markers carry.
     pub(super) fn decision(&self) -> DecisionNumber {
         self.decided.into()
     }
@@ -169,7 +169,7 @@ impl Transaction {
         Change::new(&key, Some((&value, RECORD_VERSION)))
     }
 
-    /// Reads a record. Began and decided are those of `before`, if it is about the same transaction.
+    /// Reads a record. `began` and `decided` are taken from `before` if that is the same transaction.
     pub(super) fn from_record(value: TransactionLogValue, before: Option<&Self>, at: EntryId) -> Self {
         let phase = TxnPhase::from_number(value.transaction_status);
         let mut partitions = BTreeMap::new();

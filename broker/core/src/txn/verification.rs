@@ -15,7 +15,7 @@ use crate::effect::{Effect, VerificationId, Verify};
 use crate::machine::Token;
 use crate::producer::ProducerIdAndEpoch;
 
-/// A request that waits.
+/// A request that waits until the coordinator has verified its transaction.
 pub(crate) struct Waiting<T> {
     pub(crate) token: Token,
     pub(crate) request: T,

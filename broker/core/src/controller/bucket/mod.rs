@@ -1,5 +1,12 @@
 //! What the controller knows about the bucket: who owns the cluster's folder, which folders of deleted topics are left, and
 //! where restored partitions begin. The list of a partition's objects is not here, but in its data machine.
+//!
+//! A cluster that was started from a copy of the disks has the same id, and would write to the same folder. So the
+//! folder has an `owner` object with a token that keeps changing, and the controller stores the cluster's last tokens.
+//! A cluster that finds an unknown token there knows that it is not alone.
+//!
+//! Invariant: the folder of a topic is emptied only after a committed change has recorded the topic's deletion (tiering
+//! rule 7).
 
 pub(super) mod state;
 pub(super) mod stored;
@@ -18,21 +25,21 @@ use super::uptime::UptimeStep;
 use super::uuids::uuid_of;
 use crate::rejection::Rejection;
 
-/// How many tokens count as the cluster's own. A write of `owner` may arrive late.
+/// Number of recent tokens that count as the cluster's own, because a write of the `owner` object may arrive late.
 const KNOWN_TOKENS: usize = 4;
 /// Most deleted topics whose folders wait to be emptied. The folders of further ones stay in the bucket.
 pub const MAX_DELETED_TOPICS: usize = 100_000;
 
-/// A request.
+/// A request to change what the controller knows about the bucket.
 #[derive(Clone, PartialEq, Eq, Oneof)]
 pub enum BucketEdit {
     /// Begin to use a bucket, with a first token. Rejected while topics are tiered in another one.
     #[prost(message, tag = "1")]
     Claim(Owner),
-    /// Add a token, if the first of these two is the newest.
+    /// Add the rotation's next token, if the token that was found is still the newest.
     #[prost(message, tag = "2")]
     Rotate(Rotation),
-    /// Add this token, and have it written whatever `owner` holds.
+    /// Add this token, and overwrite the `owner` object with it, whatever that contains.
     #[prost(fixed64, tag = "3")]
     TakeOver(u64),
     /// Start the delay of the deleted topic with this id again.
@@ -44,10 +51,10 @@ pub enum BucketEdit {
     /// Add this token, because a copy of the disks has written to the folder.
     #[prost(fixed64, tag = "6")]
     ShutOut(u64),
-    /// Raise both numbers to these.
+    /// Raise the number of the backup series and that of the last saved state to at least these values.
     #[prost(message, tag = "7")]
     Advance(History),
-    /// Treat the topic with this id as deleted, if only a left history has it.
+    /// Treat the topic with this id as deleted, if it exists only in an abandoned backup series.
     #[prost(bytes, tag = "8")]
     Abandon(Vec<u8>),
     /// Add a step to the uptime. This needs `highwater.version` 17.
@@ -66,7 +73,7 @@ pub struct Rotation {
     pub to: u64,
 }
 
-/// A request, as it is forwarded.
+/// A [`BucketEdit`] in the form in which a node forwards it to the controller's leader.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ForwardedBucketEdit {
     #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
@@ -74,7 +81,7 @@ pub(super) struct ForwardedBucketEdit {
 }
 
 impl BucketEdit {
-    /// Returns the request that begins the history with this number, unless a later one has begun.
+    /// Returns the request that begins the backup series with this number, unless a later one has begun.
     pub fn begin_history(number: u32) -> Self {
         Self::Advance(History { number, saved_state: 0 })
     }
@@ -182,7 +189,8 @@ impl Image {
         self.topic_by_id(id).is_some() || self.bucket.deleted.contains_key(&id)
     }
 
-    /// Whether the cluster may create `owner` in a bucket: it has had none, or another one in which no topic is tiered.
+    /// Whether the cluster may create the `owner` object in a bucket: it has had no bucket yet, or it has another one
+    /// and no tiered topic.
     pub fn may_claim(&self, url: &str) -> bool {
         self.bucket.owner.as_ref().is_none_or(|owner| owner.url != url && self.tiered_topics().next().is_none())
     }

@@ -10,16 +10,16 @@ use crate::controller::change::Change;
 use crate::controller::uptime::Uptime;
 use crate::controller::uuids::uuid_of;
 
-/// The state.
+/// What the controller knows about the cluster's folder in the bucket.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BucketState {
-    /// What the object `owner` should hold, once the cluster has a bucket.
+    /// What the bucket's `owner` object should contain, once the cluster has a bucket.
     pub owner: Option<Owner>,
     /// The clusters that this one was restored from. Rows may name objects in their folders.
     pub origins: Vec<Uuid>,
     /// The deleted topics whose folders have not been emptied, by id.
     pub deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
-    /// Under which number backups are written.
+    /// The backup series that the cluster writes to.
     pub history: History,
     /// The clock by which objects wait for their deletion.
     pub uptime: Uptime,
@@ -27,7 +27,7 @@ pub struct BucketState {
 }
 
 impl BucketState {
-    /// Returns [`Owner::intrusions`].
+    /// Returns how often another cluster may have written to this cluster's folder.
     pub fn intrusions(&self) -> u32 {
         self.owner.as_ref().map_or(0, |owner| owner.intrusions)
     }

@@ -5,18 +5,21 @@ use prost::{Message, Oneof};
 use crate::config::Settings;
 use crate::controller::uptime::Uptime;
 
-/// The present history. A new one begins whenever a log has gone back, so that its backups replace none that have more.
+/// The current backup series. A new series begins whenever a log has lost entries, so that its backups do not overwrite
+/// more complete ones.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct History {
-    /// Its number. The first is 0.
+    /// The number of the series. The first is 0.
     #[prost(uint32, tag = "1")]
     pub number: u32,
-    /// The sequence number of the last backup of the state. It is committed first, so a controller that lacks it has gone back.
+    /// The sequence number of the last backup of the controller's state. It is committed before the backup is written,
+    /// so a controller with a lower number has lost entries.
     #[prost(uint64, tag = "2")]
     pub saved_state: u64,
 }
 
-/// The tokens that tell this cluster from a copy of its disks.
+/// The random tokens in the bucket's `owner` object, which distinguish this cluster from one that was started from a
+/// copy of its disks.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Owner {
     /// The bucket in which `owner` was created.
@@ -25,10 +28,10 @@ pub struct Owner {
     /// The last tokens, the newest last.
     #[prost(fixed64, repeated, tag = "2")]
     pub tokens: Vec<u64>,
-    /// `owner` may be created if it is missing.
+    /// Whether the `owner` object may be created if it is missing.
     #[prost(bool, tag = "3")]
     pub is_new: bool,
-    /// `owner` is to be written whatever it holds, also in the folders of the origins.
+    /// Whether the `owner` object is to be overwritten whatever it contains, also in the folders of the origins.
     #[prost(bool, tag = "4")]
     pub takes_over: bool,
     /// Counts the times that another cluster may have written to the folder. Leaders then look at their backups again.
@@ -39,28 +42,30 @@ pub struct Owner {
 /// A deleted topic, with what a restore needs.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct DeletedTopic {
-    /// Its id.
+    /// The topic's id.
     #[prost(bytes = "vec", tag = "1")]
     pub id: Vec<u8>,
-    /// Its name.
+    /// The topic's name.
     #[prost(string, tag = "2")]
     pub name: String,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     #[prost(uint32, tag = "3")]
     pub partitions: u32,
-    /// Its replication factor.
+    /// The topic's replication factor.
     #[prost(uint32, tag = "4")]
     pub replicas: u32,
-    /// Its own settings.
+    /// The topic's own settings.
     #[prost(btree_map = "string, string", tag = "5")]
     pub settings: Settings,
-    /// When it was deleted. The delay does not count from this, because clocks may be wrong.
+    /// When the topic was deleted, in ms since 1970. `remote.delete.delay.ms` does not count from this, because clocks
+    /// may be wrong.
     #[prost(int64, tag = "6")]
     pub deleted_at: i64,
-    /// How often the delay was started again.
+    /// How often the wait for `remote.delete.delay.ms` was restarted.
     #[prost(uint32, tag = "7")]
     pub revision: u32,
-    /// The [`Uptime::stamp`] at which the delay last started. It is 0 if that was before the uptime was counted.
+    /// The [`Uptime::stamp`] at which the wait for `remote.delete.delay.ms` last started, or 0 if the uptime was not
+    /// counted then.
     #[prost(uint64, tag = "8")]
     pub waits_since: u64,
 }
@@ -85,15 +90,15 @@ pub struct Beginnings {
     /// The topic's id.
     #[prost(bytes = "vec", tag = "1")]
     pub topic_id: Vec<u8>,
-    /// In the order of the partitions.
+    /// The beginning of each partition, in the order of their numbers.
     #[prost(message, repeated, tag = "2")]
     pub partitions: Vec<Beginning>,
 }
 
-/// The ids of clusters.
+/// The clusters that this one was restored from.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Origins {
-    /// The ids.
+    /// The ids of the clusters.
     #[prost(bytes = "vec", repeated, tag = "1")]
     pub cluster_ids: Vec<Vec<u8>>,
 }

@@ -1,4 +1,5 @@
-//! What a restore or a promotion has left behind, and clients will notice. Health shows each until it is cured or dismissed.
+//! Findings: items that a restore or a promotion could not carry over, and whose absence clients will notice.
+//! `cluster health` shows each until it is resolved or dismissed.
 
 pub(super) mod stored;
 
@@ -25,7 +26,7 @@ impl KeptFinding {
 }
 
 impl Image {
-    /// Returns the findings that are neither cured nor dismissed.
+    /// Returns the findings that are neither resolved nor dismissed.
     pub fn open_findings(&self) -> impl Iterator<Item = &KeptFinding> {
         self.findings.list.iter().filter(|finding| !finding.is_cured(self))
     }

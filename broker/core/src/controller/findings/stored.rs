@@ -9,13 +9,13 @@ const KEPT_FINDINGS: usize = 200;
 
 const MESSAGE_BYTES: usize = 1000;
 
-/// One thing that was left behind.
+/// Something that a restore or a promotion could not carry over, such as the password of a user.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct KeptFinding {
-    /// A whole statement.
+    /// The sentence that `cluster health` shows.
     #[prost(string, tag = "1")]
     pub message: String,
-    /// The kind and the name of the thing, if the cluster can tell that it is back.
+    /// The [`Holding`] of the missing item called `name`, if the cluster can detect that the item exists again.
     #[prost(enumeration = "Holding", optional, tag = "2")]
     pub(super) holding: Option<i32>,
     #[prost(string, tag = "3")]
@@ -30,7 +30,7 @@ pub(in crate::controller) struct KeptFindings {
 }
 
 impl KeptFinding {
-    /// Returns a finding. It is cured once the cluster has the thing that is `missing`.
+    /// Returns a finding, which counts as resolved once the cluster has the item that `missing` names.
     pub fn new(message: &str, missing: Option<(Holding, &str)>) -> Self {
         Self {
             message: message[..message.floor_char_boundary(MESSAGE_BYTES)].to_owned(),
@@ -41,7 +41,7 @@ impl KeptFinding {
 }
 
 impl KeptFindings {
-    /// Keeps each finding once. If there are too many, the last one says so.
+    /// Collects findings without duplicates. If there are too many, the last one reports that others were dropped.
     pub(in crate::controller) fn of(findings: impl IntoIterator<Item = KeptFinding>) -> Self {
         let mut list = Vec::new();
         for finding in findings {

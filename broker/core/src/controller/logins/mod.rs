@@ -1,5 +1,11 @@
-//! The logins of browsers, so that each holds on every node. Nothing here lets anybody log in: only the browser has its cookie.
-//! No backup and no mirror has them.
+//! The login sessions of browsers.
+//!
+//! A browser may reach any node, so its session has to be valid on all of them, and is therefore kept by the
+//! controller. Each step of a renewal names the version that it follows, so that only one node at a time uses the
+//! refresh token.
+//!
+//! Invariant: nothing that is stored here is enough to log in. Only the browser has the cookie; the controller has its
+//! digest. Backups and mirrors leave sessions out.
 
 pub(super) mod state;
 pub(super) mod stored;

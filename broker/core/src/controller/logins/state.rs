@@ -9,7 +9,7 @@ use super::stored::{LoginUpdate, StoredLogin};
 use crate::controller::change::{Change, Kind};
 use crate::rejection::Rejection;
 
-/// Most logins, and their bytes.
+/// Maximum number of logins in the cluster.
 const LOGINS: usize = 10_000;
 
 const LOGIN_BYTES: usize = 32 << 20;
@@ -70,7 +70,7 @@ impl Logins {
         Some(login)
     }
 
-    /// Makes an update. Returns false if [`Self::updated`] rejects it.
+    /// Applies an update. Returns false if [`Self::updated`] rejects it.
     pub fn update(&mut self, update: &LoginUpdate) -> bool {
         let Some(login) = self.updated(update) else { return false };
         self.insert(login);

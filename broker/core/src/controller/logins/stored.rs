@@ -11,27 +11,27 @@ pub struct StoredLogin {
     /// The name of the user.
     #[prost(string, tag = "2")]
     pub user: String,
-    /// A digest of the cookie and the user's password, with which the login ends.
+    /// A digest of the cookie and the user's password, so that the login ends when the password changes.
     #[prost(bytes = "vec", tag = "3")]
     pub password_check: Vec<u8>,
-    /// When it ends, in ms since 1970.
+    /// When the login expires unless it is renewed, in ms since 1970.
     #[prost(int64, tag = "4")]
     pub ends_ms: i64,
     /// The groups in the user's token.
     #[prost(string, repeated, tag = "5")]
     pub token_groups: Vec<String>,
-    /// Whether the user is in no others.
+    /// Whether `token_groups` lists all groups of the user.
     #[prost(bool, tag = "6")]
     pub has_all_groups: bool,
-    /// What people call the user, if the identity provider has said that.
+    /// The user's display name, if the identity provider has sent one.
     #[prost(string, optional, tag = "7")]
     pub name: Option<String>,
-    /// With this, the identity provider can move `ends_ms`.
+    /// The data for renewing the login at the identity provider, which extends `ends_ms`.
     #[prost(message, optional, tag = "8")]
     pub renewal: Option<Renewal>,
 }
 
-/// What renews a login. Fields may be added, but never changed or removed.
+/// The data for renewing a login at the identity provider. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Renewal {
     /// The refresh token, encrypted with a key that only the cookie has.
@@ -40,10 +40,11 @@ pub struct Renewal {
     /// When the login ends in any case, in ms since 1970.
     #[prost(int64, tag = "2")]
     pub last_ms: i64,
-    /// Counts the updates.
+    /// Number of [`LoginUpdate`]s that were applied to the login.
     #[prost(uint64, tag = "3")]
     pub version: u64,
-    /// Until then, only one node asks the provider. Providers end a login whose refresh token is used twice.
+    /// Until this time, only the node that has claimed the renewal contacts the provider. Providers end a login whose
+    /// refresh token is used twice.
     #[prost(int64, tag = "4")]
     pub claimed_until_ms: i64,
 }
@@ -52,10 +53,10 @@ pub struct Renewal {
 /// removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LoginUpdate {
-    /// That of the login.
+    /// The id of the login to update.
     #[prost(bytes = "vec", tag = "1")]
     pub id: Vec<u8>,
-    /// The [`Renewal::version`] that it follows.
+    /// The [`Renewal::version`] that the login must have for the update to apply.
     #[prost(uint64, tag = "2")]
     pub version: u64,
     /// See [`Renewal::claimed_until_ms`].
@@ -67,16 +68,16 @@ pub struct LoginUpdate {
     /// See [`Renewal::sealed_token`].
     #[prost(bytes = "vec", optional, tag = "5")]
     pub sealed_token: Option<Vec<u8>>,
-    /// These count only together with `has_all_groups`.
+    /// The new groups of the user's token. They are ignored unless `has_all_groups` is set.
     #[prost(string, repeated, tag = "6")]
     pub token_groups: Vec<String>,
-    /// Is there if the groups have changed.
+    /// The new [`StoredLogin::has_all_groups`], or `None` if the groups have not changed.
     #[prost(bool, optional, tag = "7")]
     pub has_all_groups: Option<bool>,
 }
 
 impl StoredLogin {
-    /// Returns when it ends in any case.
+    /// Returns when the login ends even if it keeps being renewed, in ms since 1970.
     pub fn last_ms(&self) -> i64 {
         self.renewal.as_ref().map_or(self.ends_ms, |renewal| renewal.last_ms)
     }

@@ -13,14 +13,14 @@ use crate::controller::security::stored::{AclChange, QuotaChange};
 use crate::controller::security::{acl_edits, acls, quota_edits};
 use crate::rejection::Rejection;
 
-/// What differs from the source.
+/// The ACLs and quotas that have to change for this cluster to match a mirror's source.
 #[derive(Clone, PartialEq, Message)]
 pub struct Access {
     #[prost(message, repeated, tag = "1")]
     pub(super) acls: Vec<AclChange>,
     #[prost(message, repeated, tag = "2")]
     pub(super) removed_acls: Vec<AclChange>,
-    /// One without a value is removed.
+    /// The quotas to set. A quota without a value is removed.
     #[prost(message, repeated, tag = "3")]
     pub(super) quotas: Vec<QuotaChange>,
 }
@@ -39,7 +39,8 @@ pub fn check_quota(image: &Image, entity: &Entity, key: QuotaKey, value: f64) ->
         .map_err(|rejection| rejection.message)
 }
 
-/// Makes all changes or none: an ALLOW without the DENY beside it would open something.
+/// Returns all changes of ACLs and quotas, or rejects them all: an ALLOW without the DENY beside it would grant too
+/// much.
 pub(super) fn changes(image: &Image, mirror: &Mirror, access: Access) -> Result<Vec<Change>, Rejection> {
     let mut draft = AccessDraft { image: image.clone(), mirror: &mirror.name, changes: Vec::new() };
     for acl in access.removed_acls {
@@ -69,7 +70,8 @@ impl AccessDraft<'_> {
         Ok(())
     }
 
-    /// The rule stays as long as the source of another mirror has it.
+    /// Removes a rule that this mirror has added. The rule stays in force as long as the source of another mirror has
+    /// it.
     fn remove_acl(&mut self, change: AclChange) -> Result<(), Rejection> {
         let acl = acls::read(&change).ok_or_else(unknown)?;
         if added(&self.image, self.mirror).is_some_and(|added| added.acls.contains(&acl)) {
@@ -104,7 +106,8 @@ impl AccessDraft<'_> {
     }
 }
 
-/// Whether a rule of the source is missing here, or belongs only to other mirrors. That of an operator stays the operator's.
+/// Whether a mirror takes ownership of a rule of its source: the rule is missing here, or only other mirrors have added
+/// it. An operator's rule stays the operator's.
 pub(super) fn takes_acl(image: &Image, mirror: &str, acl: &Acl) -> bool {
     let is_own = added(image, mirror).is_some_and(|added| added.acls.contains(acl));
     !image.security.acls.contains(acl) || !is_own && is_of_a_mirror(image, acl)
@@ -114,7 +117,7 @@ fn is_of_a_mirror(image: &Image, acl: &Acl) -> bool {
     image.mirrors.added.values().any(|added| added.acls.contains(acl))
 }
 
-/// Whether a quota has another value here, and not one that somebody else has set.
+/// Whether a mirror changes a quota: the local value differs, and is missing or was set by this mirror.
 pub(super) fn takes_quota(image: &Image, mirror: &str, (entity, key): (&Entity, QuotaKey), value: Option<f64>) -> bool {
     let local = image.security.quotas.get(entity, key);
     local != value && (local.is_none() || local == added_quota(image, mirror, (entity, key)))

@@ -1,4 +1,5 @@
-//! Compares the ACLs, quotas and user groups of a source with the image, and returns the action that copies the rest.
+//! Compares the ACLs, quotas and user groups of a mirror's source with the image, and returns the action that removes
+//! the differences.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +15,7 @@ use crate::controller::security::quotas::{self, Entity, QuotaKey};
 use crate::controller::security::stored::MemberChange;
 
 impl Action {
-    /// Returns what gives a mirror all these ACLs of its source and no others, unless it has them.
+    /// Returns the action that makes a mirror's ACLs match those of its source, or `None` if nothing has to change.
     pub fn acls(image: &Image, mirror: &Mirror, source: &[Acl]) -> Option<Self> {
         let source: BTreeSet<&Acl> = source.iter().collect();
         let mut access = Access::default();
@@ -55,11 +56,12 @@ impl Action {
         (!access.quotas.is_empty()).then_some(Self::Access(access))
     }
 
-    /// Returns what gives a mirror all these members of its source and no others, unless it has them.
+    /// Returns the action that makes the copied members of user groups match those of a mirror's source, or `None` if
+    /// nothing has to change.
     pub fn members(image: &Image, mirror: &Mirror, source: &BTreeMap<String, BTreeSet<String>>) -> Option<Self> {
         let here = &image.security.user_groups;
         let mut changes = Vec::new();
-        // Removals come first, because they make room.
+        // Removals come first, because they free capacity for additions.
         for member in here.members() {
             let is_on_source = source.get(&member.group).is_some_and(|members| members.contains(&member.principal));
             if member.source == mirror.source_cluster_id && !is_on_source {

@@ -31,10 +31,10 @@ const SKIPPED_PRODUCER_IDS: u64 = 1 << 40;
 pub struct Edit {
     #[prost(string, tag = "1")]
     name: String,
-    /// A late edit must not change a later mirror of the same name.
+    /// The mirror's id, so that a delayed edit cannot change a later mirror of the same name.
     #[prost(bytes = "vec", tag = "2")]
     id: Vec<u8>,
-    /// It is missing if it comes from a newer release.
+    /// What to do, or `None` if the action comes from a newer release.
     #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 12")]
     action: Option<Action>,
 }
@@ -68,10 +68,10 @@ pub enum Action {
     Members(SourceMembers),
 }
 
-/// What to pause or resume.
+/// A request to pause or resume a mirror, or some of its topics.
 #[derive(Clone, PartialEq, Message)]
 pub struct Pause {
-    /// The names of the topics. None stands for the whole mirror, and resumes its topics, too.
+    /// The names of the topics. An empty list stands for the whole mirror, and resuming that also resumes its topics.
     #[prost(string, repeated, tag = "1")]
     pub topics: Vec<String>,
     /// Whether to pause.
@@ -85,7 +85,7 @@ impl Edit {
         Self { name: mirror.name.clone(), id: mirror.id.clone(), action: Some(action) }
     }
 
-    /// Returns the report of partitions, of any mirrors.
+    /// Returns the edit that reports where promoted partitions have ended. They may belong to any mirrors.
     pub fn ended(ends: Vec<PartitionEnd>) -> Self {
         Self { action: Some(Action::Ended(Ends { ends })), ..Self::default() }
     }

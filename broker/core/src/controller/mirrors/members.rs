@@ -18,12 +18,13 @@ pub struct SourceMembers {
 }
 
 impl Mirror {
-    /// Whether it was asked to copy groups of users.
+    /// Whether the mirror is configured to copy groups of users.
     pub fn copies_user_groups(&self) -> bool {
         self.settings.get(USER_GROUPS).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
-    /// Checks that it can copy a rule. Without the source's members, a rule for a group would be about other people.
+    /// Checks that the mirror can copy a rule. Without the source's members, a rule for a group would apply to other
+    /// users here.
     pub fn check_acl(&self, acl: &Acl) -> Result<(), String> {
         if acl.principal.starts_with(GROUP) && !self.copies_user_groups() {
             return Err(format!("{:?} is a group of users, and the mirror lacks --user-groups", acl.principal));

@@ -11,7 +11,7 @@ use crate::controller::image::Image;
 use crate::controller::uuids::uuid_of;
 use crate::rejection::Rejection;
 
-/// What to promote.
+/// A request to promote topics of a mirror.
 #[derive(Clone, PartialEq, Message)]
 pub struct Promotion {
     /// The names of the topics, each with the number of partitions that were compared with the source.
@@ -22,7 +22,7 @@ pub struct Promotion {
     pub is_final: bool,
 }
 
-/// The report of one node.
+/// The promoted partitions that one node reports.
 #[derive(Clone, PartialEq, Message)]
 pub struct Ends {
     #[prost(message, repeated, tag = "1")]

@@ -19,13 +19,14 @@ pub struct Mirrors {
     pub(super) topics: TrackedMap<String, Arc<MirroredTopic>>,
     /// The names of the topics in the phase `Promoting`.
     promoting: RedBlackTreeSetSync<String>,
-    /// By the name of the mirror or, from a restore until there is one again, by its source.
+    /// The ACLs and quotas that each mirror has added, by its name. After a restore they are filed under its source,
+    /// until a mirror of that source is created.
     pub(super) added: RedBlackTreeMapSync<String, Added>,
-    /// Lower producer ids may be those of a source.
+    /// The lowest producer id that no source of a mirror can have used.
     pub(super) first_producer_id: i64,
 }
 
-/// What one mirror has added.
+/// The ACLs and quotas that one mirror has added to this cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Added {
     pub(super) acls: RedBlackTreeSetSync<Acl>,
@@ -73,7 +74,7 @@ impl Mirrors {
         self.topics.changed_since(&before.topics).into_iter().map(String::as_str).collect()
     }
 
-    /// Returns what the partitions of a topic need to know, unless clients may write to it.
+    /// Returns the mirror settings for the partitions of a topic, or `None` if clients may write to the topic.
     pub(in crate::controller) fn config(&self, topic: &str) -> Option<MirrorConfig> {
         let topic = self.topic(topic).filter(|topic| topic.phase() != Phase::Promoted)?;
         Some(MirrorConfig { name: topic.mirror.clone(), is_promoting: topic.phase() == Phase::Promoting })
@@ -146,7 +147,8 @@ impl Mirrors {
         self.added.get(mirror).into_iter().flat_map(|added| &added.acls)
     }
 
-    /// Returns what the mirrors have added, for a backup. A mirror does not come back, so its source stands in for it.
+    /// Returns the ACLs and quotas that mirrors have added, for a backup. Mirrors are not restored, so each item is
+    /// filed under the source of its mirror.
     pub(in crate::controller) fn added_by_source(&self) -> Vec<Change> {
         let mut changes = Vec::new();
         for (name, added) in &self.added {
@@ -159,7 +161,8 @@ impl Mirrors {
         changes
     }
 
-    /// Gives a new mirror what a restore has brought of its source's rights, so that it revokes them when the source does.
+    /// Assigns to a new mirror the restored ACLs and quotas that came from its source, so that it revokes them when the
+    /// source does.
     pub(super) fn adopt_restored(&mut self, mirror: &Mirror) {
         let key = source_key(mirror);
         if self.get(&mirror.name).is_none()
@@ -204,7 +207,7 @@ impl Added {
     }
 }
 
-/// No mirror has such a name.
+/// Returns the key under which a backup files what came from a mirror's source. No mirror can have such a name.
 fn source_key(mirror: &Mirror) -> String {
     format!("source/{}", mirror.source_cluster_id)
 }

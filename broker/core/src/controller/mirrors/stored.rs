@@ -23,7 +23,7 @@ pub struct Mirror {
     /// Is 1 at creation, and rises by one with each change.
     #[prost(uint64, tag = "3")]
     pub revision: u64,
-    /// Whether it copies nothing for now.
+    /// Whether the whole mirror is paused.
     #[prost(bool, tag = "4")]
     pub is_paused: bool,
     /// Whether it was promoted as a whole, so that it gets no more topics.
@@ -40,7 +40,7 @@ pub struct Mirror {
     pub secrets: Settings,
 }
 
-/// Leaves out the settings.
+/// Omits the settings, some of which are secret.
 impl fmt::Debug for Mirror {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = to.debug_struct("Mirror");
@@ -52,7 +52,7 @@ impl fmt::Debug for Mirror {
 /// A topic that a mirror has created.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct MirroredTopic {
-    /// Its name, here and in the source.
+    /// The topic's name, here and in the source.
     #[prost(string, tag = "1")]
     pub name: String,
     /// The name of the mirror.
@@ -64,7 +64,7 @@ pub struct MirroredTopic {
     /// The id of the source's topic.
     #[prost(bytes = "vec", tag = "4")]
     pub source_id: Vec<u8>,
-    /// Whether it is still copied.
+    /// The topic's [`Phase`].
     #[prost(enumeration = "Phase", tag = "5")]
     pub phase: i32,
     /// The settings that the mirror has set. A local setting with another value is that of an operator.
@@ -137,17 +137,18 @@ pub(in crate::controller) struct AddedChange {
 }
 
 impl Mirror {
-    /// Returns its id.
+    /// Returns the mirror's id.
     pub fn uuid(&self) -> Uuid {
         uuid_of(&self.id)
     }
 
-    /// Returns a number that a mirror of the same source in another cluster does not have.
+    /// Returns a random number that is derived from the mirror's id, so that mirrors of the same source in two clusters
+    /// get different ones.
     pub(in crate::controller) fn random_number(&self) -> u64 {
         self.uuid().as_u64_pair().1
     }
 
-    /// Whether it has the address of a registry, and is not promoted yet.
+    /// Whether the mirror copies schemas: it has the address of a registry, and is not promoted yet.
     pub fn copies_schemas(&self) -> bool {
         !self.is_promoted && self.settings.contains_key("registry")
     }
@@ -186,7 +187,7 @@ impl MirroredTopic {
         matches!(self.phase(), Phase::Copying | Phase::Paused)
     }
 
-    /// Whether only its name is left, so that it is not copied again.
+    /// Whether the topic was deleted after its promotion. Its entry remains so that the mirror does not copy it again.
     pub(super) fn is_deleted(&self) -> bool {
         self.id.is_empty()
     }

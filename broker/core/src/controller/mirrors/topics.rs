@@ -33,16 +33,16 @@ pub struct SourceTopics {
 /// A topic of a source.
 #[derive(Clone, PartialEq, Message)]
 pub struct SourceTopic {
-    /// Its name.
+    /// The topic's name.
     #[prost(string, tag = "1")]
     pub name: String,
-    /// Its id in the source, if that has topic ids.
+    /// The topic's id in the source, if that has topic ids.
     #[prost(bytes = "vec", tag = "2")]
     pub source_id: Vec<u8>,
     /// A new id, in case that the topic is created.
     #[prost(bytes = "vec", tag = "3")]
     pub new_id: Vec<u8>,
-    /// The number of its partitions.
+    /// The number of the topic's partitions.
     #[prost(uint32, tag = "4")]
     pub partitions: u32,
     /// All settings that the mirror wants it to have here.
@@ -74,7 +74,7 @@ impl SourceTopic {
         updated == *known && local_settings == *image.settings(ResourceType::Topic, &self.name)
     }
 
-    /// Finds what the mirror knows of it, even if it was deleted after its promotion.
+    /// Finds the mirror's entry for this topic, even if the topic was deleted after its promotion.
     fn known<'a>(&self, image: &'a Image, mirror: &Mirror) -> Option<&'a MirroredTopic> {
         image.mirrors.topics.get(&self.name).filter(|known| known.mirror == mirror.name).map(AsRef::as_ref)
     }
@@ -90,7 +90,8 @@ impl SourceTopic {
         !known_id.is_nil() && !source_id.is_nil() && known_id != source_id
     }
 
-    /// Returns the settings of the local topic, among which those of an operator stay, and its new entry.
+    /// Returns the new settings of the local topic, and the mirror's new entry for it. Settings that an operator has
+    /// changed are kept.
     fn updated(&self, image: &Image, known: &MirroredTopic) -> (Settings, MirroredTopic) {
         // A local setting is an operator's unless it has the value that the mirror gave it.
         let mut local_settings = image.settings(ResourceType::Topic, &self.name).clone();
@@ -173,7 +174,8 @@ impl TopicsDraft<'_> {
         Ok(())
     }
 
-    /// A setting that is rejected does not keep new partitions from being copied.
+    /// Gives an existing topic the partitions and settings of the source. New partitions are added even if a setting is
+    /// rejected.
     fn update(&mut self, topic: &SourceTopic, known: &MirroredTopic) -> Result<(), Rejection> {
         let name = &topic.name;
         if topic.is_another(known) {

@@ -29,7 +29,7 @@ pub struct Removal {
 /// The moves of a balance.
 #[derive(Clone, PartialEq, Message)]
 pub struct Plan {
-    /// At most one for each partition.
+    /// The moves, at most one for each partition.
     #[prost(message, repeated, tag = "1")]
     pub moves: Vec<Move>,
 }
@@ -40,10 +40,10 @@ pub struct Observation {
     /// The nodes that vote in the controller's Raft group. Empty unless each of them knows that these are the voters.
     #[prost(int32, repeated, tag = "1")]
     pub voters: Vec<i32>,
-    /// The nodes that it does not hear from.
+    /// The nodes from which the leader gets no heartbeats.
     #[prost(int32, repeated, tag = "2")]
     pub silent: Vec<i32>,
-    /// Those, and the nodes that have announced their stop.
+    /// The nodes that send no heartbeats, or have announced their stop.
     #[prost(int32, repeated, tag = "3")]
     pub absent: Vec<i32>,
     /// The nodes whose memory fits no further replica.

@@ -8,7 +8,7 @@ pub(super) fn invalid<T>(message: String) -> Result<T, Rejection> {
     Err(Rejection::new(ErrorCode::InvalidRequest, message))
 }
 
-/// Names the first few of a list.
+/// Joins the first three names of a list, and says how many more there are.
 pub(super) fn named(all: &[String]) -> String {
     const NAMED: usize = 3;
     let first = all[..all.len().min(NAMED)].join(", ");

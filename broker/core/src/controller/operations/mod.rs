@@ -26,10 +26,10 @@ use super::change::{Change, Kind};
 use super::image::Image;
 use crate::rejection::Rejection;
 
-/// A request to the controller.
+/// An operator's request to add, drain or remove nodes, or to move replicas.
 #[derive(Clone, PartialEq, Oneof)]
 pub enum Operation {
-    /// Let a node join, or give a silent one another address.
+    /// Let a node join, or change the address of a node that is down.
     #[prost(message, tag = "1")]
     Add(NodeAddress),
     /// Move all leaderships off a node.
@@ -47,13 +47,13 @@ pub enum Operation {
     /// Cancel all planned moves and removals.
     #[prost(message, tag = "6")]
     Cancel(()),
-    /// Take the next steps.
+    /// Take the next steps of all running operations. The controller's leader sends this periodically.
     #[prost(message, tag = "7")]
     Continue(Observation),
 }
 
 impl Operation {
-    /// Returns the moves that it plans.
+    /// Returns the moves that the operation plans.
     pub fn moves(&self) -> &[Move] {
         match self {
             Self::Remove(Removal { moves, .. }) | Self::Balance(Plan { moves }) => moves,

@@ -1,11 +1,11 @@
-//! The queue of planned moves. A few run at a time, so that copying leaves room for clients.
+//! The queue of planned moves. A few run at a time, so that copying leaves bandwidth for clients.
 //!
 //! `next` is one pass of a reconciliation loop. A move stores no progress, only `from` and `to`. Whether it waits, runs
 //! or has ended follows from comparing these with the partition's present nodes. So a new controller continues from the
 //! image alone, and a move ends by itself if an operator has put its partition elsewhere.
 //!
 //! Waiting moves start first-fit, within limits for each receiving node. Large moves have a smaller limit of their own,
-//! so that they cannot take all places from the small ones.
+//! so that they cannot starve the small ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ enum MoveProgress<'a> {
 }
 
 impl Move {
-    /// Whether it has not started yet.
+    /// Whether the move has not started yet.
     pub fn is_waiting(&self, image: &Image) -> bool {
         matches!(self.progress(image), MoveProgress::Waiting(_))
     }
@@ -128,7 +128,7 @@ pub(super) fn next(image: &Image, unavailable: &[i32]) -> Vec<Change> {
     for planned in image.operations.moves.values() {
         match planned.progress(image) {
             MoveProgress::Ended => changes.push(planned.ended()),
-            // It cannot finish now, so it neither starts nor takes a place from the moves that can.
+            // It cannot finish now, so it neither starts nor takes a slot from the moves that can.
             _ if planned.missing_node(image, |_| true).is_some() => {}
             MoveProgress::Running(_) => running.add(planned),
             MoveProgress::Waiting(_) if planned.receivers().any(|node_id| unavailable.contains(&node_id)) => {}

@@ -72,7 +72,8 @@ pub(in crate::controller) fn check_registration(image: &Image, node_id: i32) -> 
     }
 }
 
-/// Returns what a registration changes here. `is_new` says that the cluster did not have the broker before.
+/// Returns the changes that a broker's registration makes to the list of nodes. `is_new` says that the cluster did not
+/// have the broker before.
 pub(in crate::controller) fn registered(image: &Image, registration: &Registration, is_new: bool) -> Vec<Change> {
     let mut changes = Vec::new();
     if !registration.peer_address.is_empty() {

@@ -5,11 +5,11 @@
 //!
 //! 1. No replica is on a node that is being removed.
 //! 2. The replicas of a partition are in different racks.
-//! 3. Each node has its share of the bytes, by the room on its disk, within a tolerance. The largest replicas move.
+//! 3. Each node has its share of the bytes, by the capacity of its disk, within a tolerance. The largest replicas move.
 //! 4. Each node has the same number of replicas of each topic, and then of all topics. The smallest replicas move.
 //! 5. The same for preferred leaders, which costs no bytes.
 //!
-//! Silent and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
+//! Unreachable and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
@@ -32,17 +32,17 @@ const TOLERATED_BYTES: i128 = 32 << 20;
 pub struct Usage {
     /// Size of the largest replica of each partition.
     pub replica_bytes: BTreeMap<PartitionId, u64>,
-    /// The bytes that each node can still take. A node that is missing here counts as silent.
+    /// The bytes that each node can still take. A node that is missing here counts as unreachable.
     pub free_bytes: BTreeMap<i32, u64>,
 }
 
 impl Usage {
-    /// Empty partitions on nodes that all answer.
+    /// Returns the usage to plan with when none was measured: all partitions are empty, and all nodes are reachable.
     pub fn unknown(image: &Image) -> Self {
         Self { replica_bytes: BTreeMap::new(), free_bytes: image.brokers.keys().map(|node_id| (*node_id, 1)).collect() }
     }
 
-    /// Lets these nodes count as silent, so that a plan gives them nothing.
+    /// Treats these nodes as unreachable, so that a plan moves nothing to them.
     pub fn leave_out(&mut self, nodes: &[i32]) {
         self.free_bytes.retain(|node_id, _| !nodes.contains(node_id));
     }
@@ -119,9 +119,10 @@ struct NodeLoad<'a> {
     rack: Option<&'a str>,
     is_alive: bool,
     is_leaving: bool,
-    /// Whether it may get replicas.
+    /// Whether the node is alive and active, so that it may get replicas.
     is_open: bool,
-    /// Whether it is below its floor of free space. How far is not known, so it gets nothing, whatever it gives.
+    /// Whether the node has less than the minimum of free space. By how much is unknown, so it gets no replicas, even
+    /// after it has given some away.
     is_full: bool,
     bytes: i128,
     /// The bytes that fit on it, with those that it has.
@@ -155,7 +156,8 @@ impl<'a> NodeLoad<'a> {
         self.is_open && !self.is_full
     }
 
-    /// Returns how bad it would be to have this many bytes more: 0 within the tolerance.
+    /// Returns the squared distance of the node from its share of the bytes if it had `more` bytes, or 0 within the
+    /// tolerance.
     fn imbalance(&self, more: i128) -> i128 {
         let tolerance = (self.share / TOLERANCE).max(TOLERATED_BYTES);
         ((self.bytes + more - self.share).abs() - tolerance).max(0).saturating_pow(2)
@@ -217,14 +219,15 @@ impl Counts {
 
 struct Planner<'a> {
     nodes: Vec<NodeLoad<'a>>,
-    /// The smallest first.
+    /// All partitions, the smallest first.
     slots: Vec<Slot<'a>>,
     replicas: Counts,
     leaders: Counts,
 }
 
 impl<'a> Planner<'a> {
-    /// With `keeps_waiting`, the plan starts from the result of the moves that are waiting.
+    /// Returns a planner for an image. With `keeps_waiting`, the plan starts from the result of the moves that are
+    /// waiting.
     fn new(image: &'a Image, usage: &Usage, leaving: Option<i32>, keeps_waiting: bool) -> Self {
         let mut nodes = Vec::new();
         for (&node_id, broker) in &image.brokers {

@@ -7,7 +7,7 @@ use highwater_protocol::ids::PartitionId;
 use super::stored::{Mode, Move, NodeEntry};
 use crate::controller::change::{Change, Kind};
 
-/// The part of the image that operations keep.
+/// The list of nodes, the controller's voters and the planned moves.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Operations {
     /// The list of nodes. A node is in it from `cluster add` or from its registration on, and stays after its removal.
@@ -21,7 +21,7 @@ pub struct Operations {
 }
 
 impl Operations {
-    /// Returns what a node may be used for.
+    /// Returns the mode of a node. A node that is not listed is active.
     pub fn mode(&self, node_id: i32) -> Mode {
         self.nodes.get(&node_id).map_or(Mode::Active, NodeEntry::mode)
     }

@@ -5,11 +5,11 @@ use prost::{Enumeration, Message};
 
 use crate::controller::uuids::uuid_of;
 
-/// What a node may be used for.
+/// The stage of a node's life in the cluster, which decides whether it may lead and get replicas.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 #[repr(i32)]
 pub enum Mode {
-    /// Everything.
+    /// The node leads and gets replicas as usual.
     Active = 0,
     /// The node keeps its replicas, but leads none, and gets new ones only if there are too few other nodes.
     Drained = 1,
@@ -33,7 +33,7 @@ pub struct NodeEntry {
     /// Earlier addresses, which `cluster.nodes` of other nodes may still have.
     #[prost(string, repeated, tag = "3")]
     pub former_addresses: Vec<String>,
-    /// Its [`Mode`].
+    /// The node's [`Mode`].
     #[prost(enumeration = "Mode", tag = "4")]
     pub mode: i32,
     /// The data directory that was removed. A later node with the same id reads this entry in the log, too.

@@ -6,7 +6,8 @@ use super::stored::Mode;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
 
-/// Five voters survive the loss of two, and each further one makes every decision slower.
+/// Maximum number of voters in the controller's Raft group. Five survive the loss of two, and each further one slows
+/// every decision.
 pub const MAX_VOTERS: usize = 5;
 
 impl Image {

@@ -10,11 +10,11 @@ use crate::config::{ConfigDef, ConfigType, table};
 const RETENTIONS: [&str; 4] = ["retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes"];
 
 pub(super) enum Bound<'a> {
-    /// Written as `1..3`, `..3` or `1..`.
+    /// A range of numbers, written as `1..3`, `..3` or `1..`.
     Numbers(RangeInclusive<f64>),
     /// A range such as `1..3` for a retention setting, where a negative value counts as infinite.
     Retention(RangeInclusive<f64>),
-    /// Written with commas between them.
+    /// The allowed words, written with commas between them.
     Words(Vec<&'a str>),
 }
 

@@ -28,7 +28,8 @@ pub(in crate::controller) fn alter(
     }
 }
 
-/// The new cluster keeps each limit that its operator has set.
+/// Returns the change that restores the limits of a prefix from a backup. A limit that is already set in this cluster
+/// is kept.
 pub(in crate::controller) fn restore(image: &Image, mut saved: PrefixLimits) -> Result<Vec<Change>, Rejection> {
     if let Some(own) = image.limits.get(&saved.prefix) {
         saved.values.extend(own.values.clone());

@@ -17,7 +17,7 @@ impl Limits {
         self.0.get(prefix).map(Arc::as_ref)
     }
 
-    /// Returns all, sorted by prefix.
+    /// Returns the limits of all prefixes, sorted by prefix.
     pub fn iter(&self) -> impl Iterator<Item = &PrefixLimits> {
         self.0.iter().map(|(_, limits)| limits.as_ref())
     }

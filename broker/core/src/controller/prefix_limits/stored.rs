@@ -9,13 +9,13 @@ use crate::config::topic::DiskLimit;
 /// All limits of one prefix. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct PrefixLimits {
-    /// What the names begin with.
+    /// The prefix of the topic and subject names that the limits apply to.
     #[prost(string, tag = "1")]
     pub prefix: String,
     /// The checked values, by the names of the limits. A change without any removes the prefix.
     #[prost(btree_map = "string, string", tag = "2")]
     pub values: Settings,
-    /// The schemas that were deleted permanently under a limit. The controller's log still has them.
+    /// The bytes of the schemas that were permanently deleted under a limit. The controller's log still contains them.
     #[prost(uint64, tag = "3")]
     pub(in crate::controller) removed_schema_bytes: u64,
 }

@@ -12,12 +12,12 @@ use crate::config::{Settings, table};
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::rejection::Rejection;
 
-/// The partitions of the prefixes to which one request has added some.
+/// The number of partitions of each prefix, including those that the current request has added.
 #[derive(Default)]
 pub(in crate::controller) struct PartitionCounts(BTreeMap<String, u64>);
 
 impl PartitionCounts {
-    /// Counts new partitions of a topic, or returns why one of its prefixes has no room for them.
+    /// Counts new partitions of a topic, or rejects them if one of its prefixes would exceed its limit.
     pub(in crate::controller) fn add(&mut self, image: &Image, topic: &str, count: usize) -> Result<(), Rejection> {
         let mut totals = Vec::new();
         for limits in image.limits.of_topic(topic) {
@@ -46,7 +46,8 @@ pub(in crate::controller) fn check_replicas(image: &Image, topic: &str, replicas
     Ok(())
 }
 
-/// Checks the values that would be in force, so a default counts too. A topic that exists may keep those that it has `now`.
+/// Checks the settings of a topic against the bounds of its prefixes, including the defaults that would be in force. An
+/// existing topic may keep the values that it has `now`.
 pub(in crate::controller) fn check_settings(
     image: &Image,
     topic: &str,
@@ -72,7 +73,8 @@ impl Image {
         self.topics_with_prefix(prefix).map(|topic| topic.partitions.len() as u64).sum()
     }
 
-    /// Whether a topic is within the bound of this name. One that is older than the bound or than a default need not be.
+    /// Whether a topic is within the bound called `name`. It may not be if the bound or a default was changed after its
+    /// creation.
     pub fn is_within(&self, topic: &Topic, limits: &PrefixLimits, name: &str, fixed: &Settings) -> bool {
         let values = if name == REPLICAS {
             topic.partitions.iter().map(|partition| partition.replicas.len().to_string()).collect()

@@ -12,7 +12,7 @@ use crate::config::schema::DEFAULT_CONTEXT;
 use crate::controller::change::Change;
 use crate::controller::prefix_limits::state::Limits;
 
-/// What a topic needs of another registry.
+/// The schemas that a restored topic needs from the registry of its original cluster.
 #[derive(Default)]
 pub struct Adoption {
     /// The versions of its subjects, each after those that it references.
@@ -21,18 +21,18 @@ pub struct Adoption {
     pub other_subjects: BTreeSet<String>,
 }
 
-/// A version, under the name that it gets.
+/// A version of another registry, with the subject that it gets in this one.
 #[derive(Clone, PartialEq, Message)]
 pub(in crate::controller) struct AdoptedVersion {
     #[prost(message, required, tag = "1")]
     subject: SubjectName,
-    /// It always has its definition.
+    /// The version. Its `definition` is always set.
     #[prost(message, required, tag = "2")]
     version: NewVersion,
 }
 
 impl Registry {
-    /// Finds what the topic `old` of another registry needs here, where it is called `new`.
+    /// Finds the schemas that the topic `old` uses in the registry `theirs`, for its copy called `new` in this one.
     pub fn adoption(&self, theirs: &Self, old: &str, new: &str) -> Adoption {
         let mut adoption = Adoption::default();
         let mut referenced = BTreeSet::new();

@@ -39,7 +39,8 @@ impl Registry {
         left.all(|version| version.is_deleted && !deletion.is_permanent)
     }
 
-    /// A live version needs its references live, and a soft-deleted one needs them stored.
+    /// Checks that the mode allows a deletion, and that it breaks no reference. A live version needs its references
+    /// live, and a soft-deleted one needs them stored.
     pub(super) fn check_deletion(&self, subject: &SubjectName, deletion: &Deletion) -> Result<(), RegistryError> {
         self.check_mode(subject, &[Mode::ReadWrite, Mode::Import], "deletion")?;
         if planted!(ReferencedVersionDeleted) {

@@ -27,13 +27,13 @@ pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
 /// A change of one subject or context.
 #[derive(Clone, PartialEq, Message)]
 pub struct Edit {
-    /// What is changed.
+    /// The subject or context to change.
     #[prost(message, required, tag = "1")]
     pub subject: SubjectName,
-    /// What the node has read to make the edit.
+    /// The revisions of the subjects that the node has read. The edit is rejected if one of them has changed since.
     #[prost(message, repeated, tag = "2")]
     read: Vec<Revision>,
-    /// `registry.max.bytes` of that node.
+    /// `registry.max.bytes` of the node that has made the edit.
     #[prost(uint64, tag = "3")]
     max_bytes: u64,
     /// The change. It is missing if it comes from a newer release.
@@ -45,7 +45,7 @@ pub struct Edit {
 struct Revision {
     #[prost(message, required, tag = "1")]
     subject: SubjectName,
-    /// 0 if there is no such subject.
+    /// The subject's revision, or 0 if there is no such subject.
     #[prost(uint64, tag = "2")]
     number: u64,
 }
@@ -67,13 +67,13 @@ pub enum Action {
 /// A new version.
 #[derive(Clone, PartialEq, Message)]
 pub struct Registration {
-    /// Its schema, which the node has checked.
+    /// The version's schema, which the node has checked.
     #[prost(message, required, tag = "1")]
     pub definition: Definition,
     /// The id of an import.
     #[prost(int32, optional, tag = "2")]
     pub id: Option<i32>,
-    /// The number that it has to get.
+    /// The version number to use, if the client names one.
     #[prost(int32, optional, tag = "3")]
     pub version: Option<i32>,
     /// The node's time, in ms since 1970.
@@ -84,10 +84,10 @@ pub struct Registration {
     pub is_forced: bool,
 }
 
-/// New settings.
+/// A request to replace the settings of a subject or context.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub struct Configuration {
-    /// All of them.
+    /// The complete new settings.
     #[prost(message, required, tag = "1")]
     pub settings: SubjectSettings,
     /// Whether the mode may become IMPORT although there are live versions.
@@ -166,7 +166,8 @@ impl Registry {
         self.subjects.get(subject).map_or(0, |subject| subject.revision)
     }
 
-    /// Returns nothing if the edit has been made, so that a repeated request changes nothing.
+    /// Checks an edit, and returns the step that carries it out. Returns `None` if the edit was made before, so that a
+    /// repeated request changes nothing.
     pub(super) fn step(&self, edit: &Edit) -> Result<Option<RegistryStep>, RegistryError> {
         let subject = &edit.subject;
         let action = edit.action.as_ref().ok_or_else(|| not_permitted("the controller has an older release".into()))?;
@@ -303,7 +304,7 @@ impl Registry {
         Ok(number)
     }
 
-    /// An import can name any GUID, and MD5 has collisions.
+    /// Checks that no different schema has the GUID of this one. An import can name any GUID, and MD5 has collisions.
     fn check_guid(&self, definition: &Definition) -> Result<(), RegistryError> {
         let guid = definition.guid();
         let Some((context, id)) = self.ids_of(guid).next() else { return Ok(()) };
@@ -345,7 +346,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Checks that the prefixes of a subject have room for an edit.
+    /// Checks that an edit keeps its subject within the limits of its prefixes.
     pub fn check_limits(&self, edit: &Edit, limits: &Limits) -> Result<(), RegistryError> {
         match self.step(edit)? {
             Some(step) => self.check_step(&edit.subject, &step, limits),

@@ -4,13 +4,13 @@
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct RegistryError {
-    /// What clients look at.
+    /// The error code of the REST API, which clients act on.
     pub code: Code,
     /// What is wrong, and what to do.
     pub message: String,
 }
 
-/// The first three digits of a code are the HTTP status.
+/// An error code of the registry's REST API. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it, and docs/reference/registry-api.md has the table")]
 pub enum Code {

@@ -105,7 +105,8 @@ impl Registry {
         changes
     }
 
-    /// Changes the maps in place. A copy of one would make each insertion copy its path, also while a start folds the whole log.
+    /// Adds a version. It changes the maps in place: if they were copied, each insertion would copy its path, also
+    /// while a start folds the whole log.
     fn add_version(&mut self, subject: SubjectName, new: NewVersion) {
         let NewVersion { number, id, time_ms, definition, is_deleted } = new;
         let known = self.schema(&subject.context, id).map(|schema| Arc::clone(&schema.definition));
@@ -146,7 +147,8 @@ impl Registry {
         }
     }
 
-    /// An id goes with its last version, and so do the settings of a subject.
+    /// Removes a version permanently. A schema id is removed with its last version, and so are the settings of a
+    /// subject.
     fn remove_version(&mut self, name: &VersionName, version: &Version) {
         let Version { id, definition, .. } = version;
         for reference in &definition.references {

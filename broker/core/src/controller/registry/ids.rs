@@ -6,7 +6,7 @@ use super::state::Registry;
 use super::stored::RegistryStep;
 use crate::controller::change::Change;
 
-/// More ids than anybody gives out unnoticed.
+/// Number of ids to skip. It is more than another registry is expected to have allocated without this one knowing.
 const SKIPPED_IDS: i32 = 1_000_000;
 /// Limit of the random number of extra ids to skip, so that two clusters that skip from the same id end far apart.
 const RANDOM_IDS: u64 = 1 << 24;
@@ -17,7 +17,8 @@ impl Registry {
         self.contexts.values().map(|context| context.highest_id).fold(self.id_floor, i32::max)
     }
 
-    /// Returns the change that lets new ids begin far above all so far. If none is left there, registrations are rejected.
+    /// Returns the change that makes new ids start far above all existing ones. If no id is left there, registrations
+    /// are rejected.
     pub(in crate::controller) fn skip_ids(&self, random: u64) -> Change {
         let extra = i32::try_from(random % RANDOM_IDS).expect("24 bits fit");
         self.raise_ids(self.last_id().saturating_add(SKIPPED_IDS + extra))

@@ -7,7 +7,7 @@ use prost::Message;
 use super::error::{Code, RegistryError};
 use crate::config::schema::{DEFAULT_CONTEXT, parse_context};
 
-/// Has no subjects. Its settings are the defaults of all contexts.
+/// The context whose settings are the defaults of all contexts. It has no subjects.
 const GLOBAL_CONTEXT: &str = ".__GLOBAL";
 /// Longest name of a subject or a reference.
 pub const NAME_BYTES: usize = 1024;
@@ -15,7 +15,7 @@ pub const NAME_BYTES: usize = 1024;
 /// A subject in its context. With an empty name, it stands for the context.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Message)]
 pub struct SubjectName {
-    /// Begins with a dot.
+    /// The name of the context, which begins with a dot.
     #[prost(string, tag = "1")]
     pub context: String,
     /// The name within the context.
@@ -73,7 +73,7 @@ impl SubjectName {
         Ok(subject)
     }
 
-    /// Whether it stands for a whole context.
+    /// Whether the name stands for a whole context instead of a subject.
     pub fn is_context(&self) -> bool {
         self.name.is_empty()
     }
@@ -89,18 +89,19 @@ impl SubjectName {
         if is_plain { self.name.clone() } else { format!(":{}:{}", self.context, self.name) }
     }
 
-    /// Returns the topic whose ACLs it has.
+    /// Returns the topic whose ACLs apply to this subject.
     pub fn topic(&self) -> &str {
         let topic = self.name.strip_suffix("-value").or_else(|| self.name.strip_suffix("-key"));
         topic.filter(|topic| !topic.is_empty()).unwrap_or(&self.name)
     }
 
-    /// Returns whose settings count for it, in their order: its own, its context's, and those of all contexts.
+    /// Returns the names whose settings apply to this subject, the most specific first: itself, its context, and the
+    /// global context.
     pub(super) fn with_parents(&self) -> [Self; 3] {
         [self.clone(), Self::new(&self.context, ""), Self::new(GLOBAL_CONTEXT, "")]
     }
 
-    /// Whether it stands for all contexts.
+    /// Whether the name is in the global context, which stands for all contexts.
     pub(super) fn is_global(&self) -> bool {
         self.context == GLOBAL_CONTEXT
     }

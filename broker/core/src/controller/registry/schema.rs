@@ -6,13 +6,13 @@ use uuid::Uuid;
 use super::name::VersionName;
 use crate::controller::uuids::uuid_of;
 
-/// All that an id stands for.
+/// A schema with its references and metadata: everything that a schema id stands for.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Definition {
     /// `AVRO`, `PROTOBUF` or `JSON`.
     #[prost(string, tag = "1")]
     pub format: String,
-    /// As the node printed it, or as it was imported.
+    /// The text of the schema, as the node printed it or as it was imported.
     #[prost(string, tag = "2")]
     pub text: String,
     /// The schemas that the text refers to.
@@ -24,10 +24,10 @@ pub struct Definition {
     /// JSON, or empty.
     #[prost(string, tag = "5")]
     pub rule_set: String,
-    /// 16 bytes.
+    /// The schema's GUID, in 16 bytes.
     #[prost(bytes = "vec", tag = "6")]
     pub guid: Vec<u8>,
-    /// Digests of the forms in which it prints, so that a lookup parses no stored version.
+    /// Digests of the schema's printed forms, so that a lookup need not parse any stored version.
     #[prost(bytes = "vec", tag = "7")]
     pub digests: Vec<u8>,
 }
@@ -44,7 +44,7 @@ pub struct Reference {
 }
 
 impl Definition {
-    /// Returns its GUID.
+    /// Returns the schema's GUID.
     pub fn guid(&self) -> Uuid {
         uuid_of(&self.guid)
     }

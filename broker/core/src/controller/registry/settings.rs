@@ -8,7 +8,7 @@ pub struct SubjectSettings {
     /// How new versions are checked.
     #[prost(message, required, tag = "1")]
     pub config: Config,
-    /// What may be changed.
+    /// The [`Mode`], if one is set.
     #[prost(enumeration = "Mode", optional, tag = "2")]
     pub mode: Option<i32>,
 }
@@ -16,10 +16,10 @@ pub struct SubjectSettings {
 /// How new versions are checked.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Config {
-    /// What they have to be compatible with.
+    /// The [`Compatibility`] that new versions must have.
     #[prost(enumeration = "Compatibility", optional, tag = "1")]
     pub compatibility: Option<i32>,
-    /// Whether they are normalized without a request asking for it.
+    /// Whether schemas are normalized even if a request does not ask for it.
     #[prost(bool, optional, tag = "2")]
     pub normalize: Option<bool>,
     /// Whether `compatibilityPolicy` is `LENIENT`.
@@ -27,7 +27,7 @@ pub struct Config {
     pub is_lenient: Option<bool>,
 }
 
-/// A level of compatibility. The first is the default.
+/// A level of compatibility between the versions of a subject. The default is `Backward`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 #[allow(missing_docs, reason = "the methods say what each means")]
 pub enum Compatibility {
@@ -40,21 +40,21 @@ pub enum Compatibility {
     None = 6,
 }
 
-/// What may be changed. The first is the default.
+/// The changes that a subject or context allows. The default is `ReadWrite`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Mode {
-    /// Registration without an id, and deletion.
+    /// Allows registration without an id, and deletion.
     ReadWrite = 0,
-    /// Nothing.
+    /// Allows no change.
     ReadOnly = 1,
-    /// Nothing. On a context, it wins over the modes of its subjects.
+    /// Allows no change. On a context, it overrides the modes of its subjects.
     ReadOnlyOverride = 2,
-    /// Registration with an id, and deletion.
+    /// Allows registration with an id, and deletion.
     Import = 3,
 }
 
 impl Config {
-    /// Takes what this one does not set from another.
+    /// Returns this config, with the values that it does not set taken from `other`.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
         Self {
@@ -77,7 +77,7 @@ impl Compatibility {
         Self::None,
     ];
 
-    /// Returns its name in the REST API.
+    /// Returns the level's name in the REST API.
     pub fn name(self) -> &'static str {
         match self {
             Self::Backward => "BACKWARD",
@@ -110,7 +110,7 @@ impl Mode {
     /// All modes.
     pub const ALL: [Self; 4] = [Self::ReadWrite, Self::ReadOnly, Self::ReadOnlyOverride, Self::Import];
 
-    /// Returns its name in the REST API.
+    /// Returns the mode's name in the REST API.
     pub fn name(self) -> &'static str {
         match self {
             Self::ReadWrite => "READWRITE",

@@ -23,9 +23,9 @@ pub struct Registry {
     pub(super) referrers: RedBlackTreeSetSync<(VersionName, VersionName)>,
     /// New ids of all contexts are above this one.
     pub(super) id_floor: i32,
-    /// What is stored now. It follows from the subjects and schemas.
+    /// The bytes that are stored now. They are derived from the subjects and schemas.
     pub(super) bytes: u64,
-    /// What was ever stored. The controller's log keeps what is removed.
+    /// The bytes that were ever stored. The controller's log keeps what is removed.
     pub(super) written_bytes: u64,
     /// The number of changes so far.
     pub(super) epoch: u64,
@@ -52,7 +52,7 @@ pub struct StoredSchema {
 /// The versions and settings under one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Subject {
-    /// Its own settings.
+    /// The subject's own settings.
     pub settings: SubjectSettings,
     pub(super) versions: RedBlackTreeMapSync<i32, Version>,
     /// The registry's epoch at its last change.
@@ -62,15 +62,15 @@ pub struct Subject {
 /// A version of a subject.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Version {
-    /// Its number, from 1.
+    /// The version's number, from 1.
     pub number: i32,
     /// The id of its schema, in the subject's context.
     pub id: i32,
-    /// Its schema.
+    /// The version's schema.
     pub definition: Arc<Definition>,
-    /// When it was registered, in ms since 1970.
+    /// When the version was registered, in ms since 1970.
     pub time_ms: i64,
-    /// Whether it is soft-deleted. Otherwise it is live.
+    /// Whether the version is soft-deleted. Otherwise it is live.
     pub is_deleted: bool,
 }
 
@@ -182,7 +182,7 @@ impl StoredSchema {
 }
 
 impl Subject {
-    /// Returns its versions, the oldest first, deleted ones too.
+    /// Returns the subject's versions, the oldest first, deleted ones too.
     pub fn versions(&self) -> impl DoubleEndedIterator<Item = &Version> {
         self.versions.values()
     }

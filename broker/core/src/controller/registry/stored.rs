@@ -24,7 +24,7 @@ pub(super) enum RegistryStep {
     Settings(NewSettings),
     #[prost(int32, tag = "5")]
     IdFloor(i32),
-    /// In snapshots only, which lack what was removed.
+    /// The highest id and the removed ids of a context. Only snapshots have this, because they omit removed versions.
     #[prost(message, tag = "6")]
     Context(ContextHistory),
     /// In snapshots only.
@@ -40,10 +40,10 @@ pub(super) struct NewVersion {
     pub(super) id: i32,
     #[prost(int64, tag = "3")]
     pub(super) time_ms: i64,
-    /// If the id is new.
+    /// The schema, unless the registry already has its id.
     #[prost(message, optional, tag = "4")]
     pub(super) definition: Option<Definition>,
-    /// In snapshots and restores only.
+    /// Whether the version is soft-deleted. Only snapshots and restores set this.
     #[prost(bool, tag = "5")]
     pub(super) is_deleted: bool,
 }
@@ -51,10 +51,10 @@ pub(super) struct NewVersion {
 /// Versions of one subject to delete.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Deletion {
-    /// Their numbers, sorted.
+    /// The numbers of the versions, sorted.
     #[prost(int32, repeated, tag = "1")]
     pub numbers: Vec<i32>,
-    /// Whether to remove them. Otherwise they are soft-deleted.
+    /// Whether to remove the versions permanently. Otherwise they are soft-deleted.
     #[prost(bool, tag = "2")]
     pub is_permanent: bool,
 }
@@ -97,7 +97,7 @@ impl RegistryChange {
         Some((&self.subject, detail))
     }
 
-    /// Whether it is about no schema and no setting.
+    /// Whether the change only updates counters, and neither a schema nor a setting.
     pub(in crate::controller) fn is_counter(&self) -> bool {
         matches!(self.step, Some(RegistryStep::IdFloor(_) | RegistryStep::Counters(_)))
     }

@@ -13,7 +13,8 @@ use super::stored::{Deletion, RegistryStep};
 use crate::controller::change::{Change, Kind};
 use crate::controller::prefix_limits::state::Limits;
 
-/// How many times a prefix or the registry may fill and empty its room. Without an end, it could fill all disks with the controller's log.
+/// How many times a prefix or the registry may fill and empty its byte limit. The controller's log keeps deleted
+/// schemas, so without this limit they could fill all disks.
 pub(super) const MAX_REFILLS: u64 = 100;
 
 impl Registry {
@@ -84,7 +85,8 @@ impl Registry {
         changes
     }
 
-    /// Unlike [`Self::contexts`], this includes those with only settings.
+    /// Returns the names of the contexts that have a subject. Unlike [`Self::contexts`], this includes those with only
+    /// settings.
     fn contexts_with_subjects(&self) -> impl Iterator<Item = &str> {
         let firsts = std::iter::successors(self.subjects.first(), |(name, _)| {
             let after_context = SubjectName::new(&format!("{}\0", name.context), "");

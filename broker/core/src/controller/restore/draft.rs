@@ -57,7 +57,7 @@ impl<'a> RestoreDraft<'a> {
         Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, avoided, now }
     }
 
-    /// Makes a step, unless it was made before.
+    /// Applies a step to the draft, unless it was applied before.
     pub(super) fn make(&mut self, Step { run, number, action }: Step) -> Result<(), Rejection> {
         let state = self.image.restore.clone();
         let phase = match action.ok_or_else(newer_release)? {
@@ -139,7 +139,7 @@ impl<'a> RestoreDraft<'a> {
         Ok(())
     }
 
-    /// Accepts only the kinds of changes that a backup has.
+    /// Checks and adds one change of a backup. Rejects the kinds of changes that no backup contains.
     fn add_change(&mut self, change: Change) -> Result<(), Rejection> {
         let image = &self.image;
         let (what, checked) = match change.kind.ok_or_else(newer_release)? {
@@ -178,7 +178,8 @@ impl<'a> RestoreDraft<'a> {
         Ok(())
     }
 
-    /// The new cluster keeps what its operator has set, and its way to the bucket.
+    /// Returns the changes that restore a setting. This cluster keeps the values that its operator has set, and its own
+    /// bucket and region.
     fn setting(&self, config: &ConfigChange) -> Result<Vec<Change>, Rejection> {
         let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
         let kind = match kind {
@@ -242,7 +243,8 @@ impl<'a> RestoreDraft<'a> {
         self.add_topic(topic)
     }
 
-    /// A topic and its beginnings go into one command, so that no replica ever begins empty.
+    /// Adds a topic of a backup. The topic and its beginnings go into one command, so that no replica ever begins
+    /// empty.
     fn add_topic(&mut self, topic: SavedTopic) -> Result<(), Rejection> {
         let id = topic.uuid();
         let SavedTopic { name, replicas, target_replicas, settings, beginnings, .. } = topic;

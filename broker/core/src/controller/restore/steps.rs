@@ -13,7 +13,7 @@ use crate::controller::subscriptions::state::Subscription;
 /// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
 const STEP_BYTES: usize = 64 * 1024;
 
-/// One request to the controller.
+/// One step of a restore, which is one request to the controller.
 #[derive(Clone, PartialEq, Message)]
 pub struct Step {
     #[prost(fixed64, tag = "1")]
@@ -39,7 +39,7 @@ pub(super) enum StepAction {
     /// One topic in a running cluster. It belongs to no run.
     #[prost(message, tag = "8")]
     Topic(SavedTopic),
-    /// This and all below belong to no run either.
+    /// Skips schema ids and producer ids. This action and all later ones in this list belong to no run.
     #[prost(message, tag = "9")]
     SkipIds(SkipIds),
     #[prost(message, tag = "10")]
@@ -59,10 +59,10 @@ pub(super) struct Begin {
     pub(super) origins: Vec<Vec<u8>>,
     #[prost(int64, tag = "2")]
     pub(super) next_producer_id: i64,
-    /// The topics of the new cluster, which have no records, by id.
+    /// The ids of the empty topics of the new cluster that stay.
     #[prost(bytes = "vec", repeated, tag = "3")]
     pub(super) kept: Vec<Vec<u8>>,
-    /// Those whose names the backup has.
+    /// The ids of the empty topics of the new cluster that are deleted, because the backup has topics with their names.
     #[prost(bytes = "vec", repeated, tag = "4")]
     pub(super) replaced: Vec<Vec<u8>>,
 }
@@ -147,7 +147,7 @@ impl Step {
         (1..).zip(actions).map(|(number, action)| Self { run, number, action: Some(action) }).collect()
     }
 
-    /// Returns the request that gives a restore up, and opens the groups as they are.
+    /// Returns the request that cancels a restore, and opens the groups in their current state.
     pub fn cancel(run: u64) -> Self {
         Self { run, number: 0, action: Some(StepAction::Cancel(())) }
     }

@@ -11,16 +11,16 @@ pub struct RestoreState {
     /// The id of the cluster whose backup it is.
     #[prost(bytes = "vec", tag = "1")]
     pub(super) source: Vec<u8>,
-    /// A random number that all its steps have.
+    /// The random id of the run, which all its steps carry.
     #[prost(fixed64, tag = "2")]
     pub run: u64,
     /// The number of the last step that was made.
     #[prost(uint32, tag = "3")]
     pub(super) step: u32,
-    /// Whether it has begun or ended.
+    /// The restore's [`Phase`].
     #[prost(enumeration = "Phase", tag = "4")]
     pub phase: i32,
-    /// Lower producer ids may be those of the other cluster.
+    /// The lowest producer id that the original cluster cannot have used.
     #[prost(int64, tag = "5")]
     pub first_producer_id: i64,
 }
@@ -28,13 +28,13 @@ pub struct RestoreState {
 /// Whether a restore has begun or ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Phase {
-    /// The cluster has had none.
+    /// The cluster was never restored.
     None = 0,
-    /// Some steps are missing.
+    /// The restore has begun, and some steps are still missing.
     Running = 1,
     /// All steps were made. Partitions may still be fetching their records.
     Finished = 2,
-    /// An operator has given it up.
+    /// An operator has cancelled the restore.
     Cancelled = 3,
 }
 

@@ -1,4 +1,10 @@
-//! The rules of who may do what, and how they decide: as in Apache Kafka, a single DENY wins over every ALLOW.
+//! The ACLs, and how they decide: as in Apache Kafka, a single DENY wins over every ALLOW.
+//!
+//! A cluster may have very many rules, and requests are checked against them all the time. So the rules are indexed by
+//! resource type, pattern and principal. A check looks up the resource's name, `*`, and one prefix for each length that
+//! prefixes have. A second index lists the patterns of each principal.
+//!
+//! Invariant: both indexes hold the same rules, and neither keeps an empty collection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -17,14 +23,14 @@ use super::user_groups::GroupSources;
 use crate::controller::limits::MAP_ENTRY_BYTES;
 use crate::rejection::Rejection;
 
-/// What a rule says about its resource and its principal.
+/// The part of an ACL that is left once its resource and its principal are known.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct AclEntry {
-    /// As the client wrote it: tools that manage ACLs compare the text.
+    /// The host as the client wrote it, because tools that manage ACLs compare the text.
     host: String,
     operation: Operation,
     permission: Permission,
-    /// What `host` stands for. `None` if no client can match it, which earlier releases stored.
+    /// The addresses that `host` stands for. `None` for a host that no client can match, which earlier releases stored.
     addresses: Option<AclHost>,
 }
 
@@ -62,37 +68,37 @@ pub struct Acls {
 /// The client whose access is checked against the ACLs.
 #[derive(Clone, Copy, Debug)]
 pub struct Subject<'a> {
-    /// As in `User:orders`.
+    /// The client's principal, such as `User:orders`.
     pub principal: &'a str,
     /// The client's address.
     pub host: &'a str,
-    /// Without this, rules for groups are not read.
+    /// Where to look up the client's groups. If it is `None`, rules for groups are ignored.
     pub groups: Option<GroupSources<'a>>,
 }
 
-/// A client that may not see every topic.
+/// A client whose ACLs decide which topics it sees, for example when it subscribes by a pattern.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Viewer {
-    /// As in `User:orders`.
+    /// The client's principal, such as `User:orders`.
     pub principal: String,
     /// The client's address.
     pub host: String,
     /// The groups in its token.
     pub token_groups: TokenGroups,
-    /// Whether it may see topics without any rule.
+    /// Whether the client may see topics for which no rule exists.
     pub allows_without_rules: bool,
 }
 
-/// What the rules say.
+/// The result of checking an operation against the ACLs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// This rule permits it.
+    /// This rule allows the operation.
     Allowed(Acl),
-    /// This rule forbids it.
+    /// This rule denies the operation.
     Denied(Acl),
-    /// There are rules for the resource, and none permits it.
+    /// The resource has rules, and none of them allows the operation.
     NotAllowed,
-    /// Nobody has a rule for the resource.
+    /// No rule exists for the resource.
     NoRules,
 }
 
@@ -112,7 +118,7 @@ impl AclEntry {
 }
 
 impl<'a> Pattern<'a> {
-    /// Returns the rules that speak about a client and an operation, each with its principal.
+    /// Returns this pattern's rules that match a client and an operation, each with its principal.
     fn about(
         self,
         who: &Subject<'_>,
@@ -144,12 +150,12 @@ impl<'a> Pattern<'a> {
         rules
     }
 
-    /// Whether a rule with this permission speaks about a client and an operation.
+    /// Whether a rule with this permission matches a client and an operation.
     fn has(self, permission: Permission, who: &Subject<'_>, address: Option<IpAddr>, operation: Operation) -> bool {
         self.about(who, address, operation).any(|(_, entry)| entry.permission == permission)
     }
 
-    /// Whether it stands for all names of another pattern, whose own name falls under it.
+    /// Whether this pattern matches every name that `other` matches. The name of `other` itself must be known to match.
     fn covers(self, other: Pattern<'_>) -> bool {
         match (self.pattern_type, other.pattern_type) {
             (PatternType::Literal, PatternType::Prefixed) => self.name == WILDCARD,
@@ -179,7 +185,7 @@ impl<'a> Pattern<'a> {
         }
     }
 
-    /// Returns what sorts patterns in the order of [`Acls::iter`].
+    /// Returns the key that sorts patterns in the order of [`Acls::iter`].
     fn order(&self) -> (ResourceType, PatternType, usize, &'a str) {
         let length = if self.pattern_type == PatternType::Prefixed { self.name.len() } else { 0 };
         (self.kind, self.pattern_type, length, self.name)
@@ -236,7 +242,7 @@ impl Acls {
         rules.filter(|acl| filter.fits(acl))
     }
 
-    /// Decides whether somebody may do something with a resource.
+    /// Decides whether a client may perform an operation on a resource.
     pub fn decide(&self, who: &Subject<'_>, operation: Operation, kind: ResourceType, name: &str) -> Verdict {
         let address = who.host.parse().ok();
         let mut allowed = None;
@@ -257,7 +263,7 @@ impl Acls {
         }
     }
 
-    /// Whether somebody may do something with at least one resource of a type, existing or not.
+    /// Whether a client may perform an operation on at least one resource of a type, existing or not.
     pub fn allows_any(&self, who: &Subject<'_>, operation: Operation, kind: ResourceType) -> bool {
         let address = who.host.parse().ok();
         let mut principals = vec![who.principal, EVERYONE];

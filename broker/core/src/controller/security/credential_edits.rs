@@ -19,7 +19,7 @@ use crate::rejection::Rejection;
 /// Length limit of a salt.
 const SALT_BYTES: usize = 1024;
 
-/// What the edits of one user in a request come to.
+/// The combined result of the edits of one user in a request.
 struct UserOutcome<'a> {
     last_edit: &'a CredentialEdit,
     changes: Result<Vec<Change>, Rejection>,

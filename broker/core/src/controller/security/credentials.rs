@@ -24,7 +24,7 @@ impl ScramMechanism {
     /// All SCRAM mechanisms.
     pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
-    /// Returns its number in Kafka's protocol.
+    /// Returns the mechanism's number in Kafka's protocol.
     pub fn number(self) -> i8 {
         match self {
             Self::Sha256 => 1,
@@ -32,12 +32,12 @@ impl ScramMechanism {
         }
     }
 
-    /// Finds one by its number.
+    /// Finds a mechanism by its number in Kafka's protocol.
     pub fn from_number(number: i8) -> Option<Self> {
         Self::ALL.into_iter().find(|mechanism| mechanism.number() == number)
     }
 
-    /// Returns its name in SASL.
+    /// Returns the mechanism's name in SASL.
     pub fn name(self) -> &'static str {
         match self {
             Self::Sha256 => "SCRAM-SHA-256",

@@ -44,18 +44,18 @@ impl QuotaKey {
         }
     }
 
-    /// Finds one by its name.
+    /// Finds a quota key by its name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|key| key.name() == name)
     }
 }
 
-/// The names that the quota of an entity is for.
+/// The user, client id or address that a quota applies to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Name {
-    /// All that have no quota of their own.
+    /// Every name that has no quota of its own.
     Default,
-    /// Only this one.
+    /// Only this name.
     Only(String),
 }
 
@@ -66,11 +66,11 @@ pub struct Entity {
     pub user: Option<Name>,
     /// A client id.
     pub client_id: Option<Name>,
-    /// An address. It stands alone.
+    /// An IP address. It cannot be combined with a user or a client id.
     pub ip: Option<Name>,
 }
 
-/// A value above 0.
+/// The value of a quota, which is above 0.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Rate(pub f64);
 
@@ -104,7 +104,7 @@ impl Entity {
         Self { ip: Some(name), ..Self::default() }
     }
 
-    /// Returns its parts by the types in Kafka's requests.
+    /// Returns the entity's parts by the types in Kafka's requests.
     pub fn parts(&self) -> impl Iterator<Item = (&'static str, &Name)> {
         let all = [("user", &self.user), ("client-id", &self.client_id), ("ip", &self.ip)];
         all.into_iter().filter_map(|(kind, name)| Some((kind, name.as_ref()?)))
@@ -112,7 +112,7 @@ impl Entity {
 }
 
 impl Quotas {
-    /// Whether there is none.
+    /// Whether no quota is set.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -122,12 +122,12 @@ impl Quotas {
         self.0.iter()
     }
 
-    /// Returns one value.
+    /// Returns the quota that is set for exactly this entity and key.
     pub fn get(&self, entity: &Entity, key: QuotaKey) -> Option<f64> {
         self.0.get(entity)?.get(&key).map(|rate| rate.0)
     }
 
-    /// Returns the quota of a client, and whom it is shared by. The most specific one wins.
+    /// Returns the most specific quota that applies to a client, and the entity whose clients share it.
     pub fn of_client(&self, user: &str, client_id: &str, key: QuotaKey) -> Option<(Entity, f64)> {
         let user = Name::Only(user.to_owned());
         let client_id = Name::Only(client_id.to_owned());
@@ -156,8 +156,8 @@ impl Quotas {
         None
     }
 
-    /// Returns the quota for new connections of an address, and whom it is shared by. `host` stands for all addresses that the
-    /// host of this one may use.
+    /// Returns the quota for new connections from an address, and the entity that shares it. `host` stands for all
+    /// addresses that the same host may use.
     pub fn of_address(&self, address: IpAddr, host: IpAddr) -> Option<(Entity, f64)> {
         let own = Entity::of_address(Name::Only(address_name(address)));
         if let Some(rate) = self.get(&own, QuotaKey::ConnectionCreationRate) {

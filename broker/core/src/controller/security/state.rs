@@ -35,12 +35,12 @@ impl ClusterSecret {
     }
 }
 
-/// What brokers need to know who a client is, and what it may do.
+/// The state with which brokers authenticate and authorize clients.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Security {
     /// Number of changes so far. A connection compares it to notice that something has changed.
     pub epoch: u64,
-    /// The rules.
+    /// The ACLs.
     pub acls: Acls,
     /// The users' credentials.
     pub credentials: Credentials,
@@ -53,13 +53,13 @@ pub struct Security {
 }
 
 impl Security {
-    /// Returns a client as the rules see it.
+    /// Returns a client in the form in which the ACLs are checked against it.
     pub fn subject<'a>(&'a self, principal: &'a str, host: &'a str, of_token: &'a TokenGroups) -> Subject<'a> {
         let sources = GroupSources { of_cluster: &self.user_groups, of_token };
         Subject { principal, host, groups: self.acls.names_groups().then_some(sources) }
     }
 
-    /// Applies a change, if it is one of security.
+    /// Folds a change of users, ACLs, quotas or the secret. Ignores all other changes.
     pub(in crate::controller) fn fold(&mut self, kind: Kind) {
         match kind {
             Kind::Credential(change) => self.credentials.fold(change, self.epoch + 1),
@@ -114,7 +114,7 @@ impl Security {
 }
 
 impl Viewer {
-    /// Whether it may see a topic.
+    /// Whether the client may describe a topic.
     pub fn sees(&self, security: &Security, topic: &str) -> bool {
         let who = security.subject(&self.principal, &self.host, &self.token_groups);
         match security.acls.decide(&who, Operation::Describe, ResourceType::Topic, topic) {

@@ -15,7 +15,7 @@ pub struct UserGroups {
     pub(super) member_count: usize,
 }
 
-/// What says which groups a client is in.
+/// The two sources of a client's groups: the cluster's user groups, and the client's token.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupSources<'a> {
     pub(super) of_cluster: &'a UserGroups,

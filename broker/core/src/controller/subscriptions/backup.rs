@@ -11,11 +11,12 @@ use super::state::Subscription;
 use super::stored::SubscriptionChange;
 use crate::rejection::Rejection;
 
-/// Stands in for a secret URL. Nothing is sent there, because it counts as missing.
+/// The placeholder for a secret URL in a backup. Nothing is sent to it, because the URL counts as missing.
 const NO_URL: &str = "https://restored.invalid";
 
 impl Subscription {
-    /// Returns it as a restore creates it: paused, and without its secret settings and the query of its URL.
+    /// Returns the subscription as a restore creates it: paused, and without its secret settings and the query of its
+    /// URL.
     pub(in crate::controller) fn without_secrets(&self) -> SubscriptionChange {
         let mut saved = Self { is_paused: true, revision: 1, replaced_secret: None, ..self.clone() };
         saved.missing.extend(saved.given.extract_if(.., |name, _| !is_public_setting(name)).map(|(name, _)| name));
@@ -33,7 +34,7 @@ impl Subscription {
         saved.as_change()
     }
 
-    /// Reads one from a backup. `clamp` returns the offset that takes the place of a start in a partition.
+    /// Reads a subscription from a backup. `clamp` maps each start offset to the one to use in the restored partition.
     pub(in crate::controller) fn from_backup(
         change: SubscriptionChange,
         clamp: impl Fn(Uuid, i32, i64) -> i64,
@@ -47,7 +48,8 @@ impl Subscription {
         subscription
     }
 
-    /// Returns the settings that it lacks since a restore, after a client has set or removed those in `named`.
+    /// Returns the secret settings that a restored subscription still lacks, after a client has set or removed those in
+    /// `named`.
     pub(super) fn still_missing(&self, old: &Self, named: &BTreeSet<String>) -> BTreeSet<String> {
         if old.missing.is_empty() {
             return BTreeSet::new();

@@ -27,7 +27,7 @@ const REQUEST_SETTINGS: usize = 200;
 pub struct Edit<'a> {
     /// The settings. One without a value gets its default.
     pub settings: &'a [AlteredSetting],
-    /// The client.
+    /// The client that asks for the changes, and becomes the owner.
     pub owner: Owner,
     /// Random bytes, in case that a new secret is needed.
     pub key: [u8; SECRET_BYTES],
@@ -149,7 +149,7 @@ impl Edit<'_> {
 }
 
 impl Subscription {
-    /// Returns the revision that is paused or not. The owner stays, because nothing else changes.
+    /// Returns the next revision, paused or resumed. The owner stays, because nothing else changes.
     pub fn with_paused(&self, is_paused: bool) -> Self {
         Self { is_paused, revision: self.revision + 1, ..self.clone() }
     }

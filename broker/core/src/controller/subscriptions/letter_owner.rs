@@ -10,7 +10,7 @@ const ADMINISTRATOR: &str = "administrator";
 const TOKEN: &str = "token";
 
 impl Owner {
-    /// Reads it from the settings of a group.
+    /// Reads the owner of a group's dead letters from the group's settings.
     pub fn of_group(settings: &Settings) -> Option<Self> {
         let (kind, rest) = settings.get(LETTER_OWNER)?.split_once(' ')?;
         let (address, principal) = rest.split_once(' ')?;

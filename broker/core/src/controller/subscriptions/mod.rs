@@ -113,7 +113,8 @@ fn check_partitions(image: &Image, new: &Subscription) -> Result<(), Rejection> 
     Err(Rejection::new(ErrorCode::PolicyViolation, message))
 }
 
-/// Checks that no dead letter comes back through other subscriptions. A record that they all fail at would go round for ever.
+/// Checks that no dead letter comes back through other subscriptions. A record that fails in all of them would
+/// circulate forever.
 fn check_cycle(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     let Some(letters) = new.setting(DEAD_LETTER) else { return Ok(()) };
     let mut leads_to: BTreeMap<&str, Vec<&str>> = BTreeMap::new();

@@ -20,7 +20,7 @@ pub(super) fn exists(name: &str) -> Rejection {
     )
 }
 
-/// A name goes into URLs, metrics and commands, like that of a topic.
+/// Checks the name of a subscription. It appears in URLs, metrics and commands, so the rules for topic names apply.
 pub(super) fn check_name(name: &str) -> Result<(), Rejection> {
     check_topic_name(name).map_err(|_| {
         let message =

@@ -9,13 +9,13 @@ use crate::controller::image::Image;
 use crate::rejection::Rejection;
 
 impl Subscription {
-    /// Whether the cluster has a password for its owner.
+    /// Whether the cluster has a password for the subscription's owner.
     pub fn has_owner_password(&self, image: &Image) -> bool {
         let user = self.owner.principal.strip_prefix("User:");
         user.is_some_and(|user| image.security.credentials.of_user(user).is_some())
     }
 
-    /// Says that its owner was deleted, unless a user of that name exists again.
+    /// Fails if the subscription's owner was deleted, unless a user of that name exists again.
     pub fn check_owner(&self, image: &Image) -> Result<(), Rejection> {
         if self.owner_state != OwnerState::Deleted || self.has_owner_password(image) {
             return Ok(());

@@ -28,7 +28,7 @@ pub struct Subscription {
     pub topics: Vec<String>,
     /// The user who last changed the subscription's settings.
     pub owner: Owner,
-    /// Whether that user was deleted since.
+    /// Whether the owner was deleted after the last change.
     pub owner_state: OwnerState,
     /// Where the queues begin, by topic id and partition. All others begin at 0.
     pub starts: BTreeMap<Uuid, Vec<i64>>,
@@ -45,18 +45,19 @@ pub struct Subscription {
 /// The client whose rights and quotas a subscription has, or the dead letters of a share group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Owner {
-    /// As in `User:billing`.
+    /// The client's principal, such as `User:billing`.
     pub principal: String,
-    /// The address of its request.
+    /// The address that the client's request came from.
     pub address: IpAddr,
-    /// Whether it had the certificate of a node, which may do everything.
+    /// Whether the client had the certificate of a node, which may do everything.
     pub is_administrator: bool,
-    /// Whether it had a token that may name groups.
+    /// Whether the client had a token, which may name groups.
     pub has_token: bool,
 }
 
 impl Owner {
-    /// The nodes would never learn that the provider has changed the user's groups. So none of them allows anything, and each may deny.
+    /// Returns the token groups with which the owner's rights are checked. The nodes would never learn that the
+    /// provider has changed the user's groups. So rules for such groups can deny, but cannot allow.
     pub fn token_groups(&self) -> TokenGroups {
         if self.has_token { TokenGroups::unknown() } else { TokenGroups::default() }
     }

@@ -137,8 +137,8 @@ fn failed(offset: Offset, why: &str) -> Stop {
     Stop::new(StopReason::Failed, format!("cannot copy the source's batch at offset {}: {why}", offset.0))
 }
 
-/// Builds a marker that ends nothing here. It gets the time of the records before it: with that of the source's clock, each
-/// transaction with old records would begin a new segment.
+/// Builds a marker that ends no local transaction. It gets the timestamp of the records before it: with the source's
+/// time, each transaction with old records would begin a new segment.
 fn rebuilt(marker: TransactionMarker, timestamp: i64) -> BytesMut {
     TransactionMarker { ended: None, ..marker }.to_batch(timestamp).expect("an uncompressed batch can be built")
 }

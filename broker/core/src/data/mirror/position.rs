@@ -20,9 +20,10 @@ use super::request::MirrorRequest;
 use super::stored::{LastBatch, Mirrored, Progress, Stop, StopReason};
 use crate::config::topic::TopicConfig;
 
-/// Shortest time between two commands that only say that a compacted partition has everything. Each wakes it up.
+/// Minimum time between two commands that only record that a compacted partition is caught up. Each of them ends its
+/// hibernation.
 const MIN_NOTE_PAUSE_MS: i64 = 60_000;
-/// Longest time between two commands that only say that a compacted partition is fully copied.
+/// Maximum time between two commands that only record that a compacted partition is caught up.
 const MAX_NOTE_PAUSE_MS: i64 = 600_000;
 
 /// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them has
@@ -41,10 +42,10 @@ pub struct Position {
     pub stop: Option<Stop>,
     /// Whether the partition was promoted.
     pub has_ended: bool,
-    /// What the log has.
+    /// The progress as of the last command that was written to the log.
     noted: Progress,
     last_batch: Option<LastBatch>,
-    /// When the partition last had everything, or else began.
+    /// When the partition was last caught up with its source, or else when copying began, in ms since 1970.
     complete_at: i64,
     /// An end that the source has reported and the partition has not reached yet.
     target: Option<SourceEnd>,
@@ -91,7 +92,8 @@ impl Position {
         }
     }
 
-    /// Returns the requests that copy an answer, to be submitted in order, and moves behind it. Answers without records count, too.
+    /// Returns the requests that copy a fetch response, to be submitted in order, and advances the position past it.
+    /// Responses without records have to be passed too.
     pub fn copy(&mut self, fetched: Fetched, config: &TopicConfig) -> Result<Vec<MirrorRequest>, Stop> {
         let converted = convert(&fetched, self.next_offset, self.last_batch)?;
         if self.complete_at == 0 || self.next_offset <= self.log_start.max(fetched.log_start) {
@@ -164,8 +166,9 @@ impl Position {
         (offset.0 < base_offset + i64::from(count)).then_some(offset)
     }
 
-    /// Compares that batch with what the source now has there. Nothing else shows that the source was started from an older copy of
-    /// its disks, or that one without topic ids has created the topic again.
+    /// Compares the last copied batch with what the source now has at [`Self::last_batch_offset`]. Nothing else reveals
+    /// that the source was started from an older copy of its disks, or that a source without topic ids has recreated
+    /// the topic.
     pub fn check_last_batch(&self, records: &Bytes, config: &TopicConfig) -> Result<(), Stop> {
         let Some(own) = self.last_batch else { return Ok(()) };
         let Some(batch) = next_batch(&mut records.clone(), Offset(own.base_offset))? else {
@@ -185,7 +188,8 @@ impl Position {
         if is_same { Ok(()) } else { Err(replaced(own)) }
     }
 
-    /// Notes how recent the partition is. Under load it may never have everything at once, but it reaches each earlier end.
+    /// Updates the time at which the partition was last caught up. Under load it may never reach the source's current
+    /// end, but it does reach each earlier one.
     fn note_end(&mut self, fetched: &Fetched) {
         let newest = SourceEnd { offset: fetched.last_stable_offset, at: fetched.asked_at };
         for SourceEnd { offset, at } in self.target.into_iter().chain([newest]) {
@@ -231,7 +235,8 @@ impl Position {
         }
     }
 
-    /// Commands must be rare, because a fetched range ends at each.
+    /// Whether the progress has to be written to the log now. Commands must be rare, because a fetched range ends at
+    /// each.
     fn is_worth_a_command(&self, progress: &Progress, converted: &Converted, config: &TopicConfig) -> bool {
         if self.noted.complete_at == 0 {
             return !converted.batches.is_empty();

@@ -5,7 +5,8 @@ use highwater_protocol::ids::Offset;
 
 use super::stored::{Progress, Stop};
 
-/// A request of a mirror. Each is answered with [`Noted`](crate::data::Reply::Noted) once it is committed, or as it says.
+/// A request of a mirror's job. Unless its variant says otherwise, the reply is [`Noted`](crate::data::Reply::Noted)
+/// once it is committed.
 pub enum MirrorRequest {
     /// Append a batch of the source at the offset that it has there, which must be the next one. Its producer is not
     /// remembered, and it opens no transaction.

@@ -20,7 +20,8 @@ pub(in crate::data) struct Mirrored {
     pub(super) end: Option<i64>,
 }
 
-/// What the batches do not say about the source. A command has all of it, before the batches that depend on it.
+/// What a mirror knows about its source beyond the batches. A command stores all of it, before the batches that depend
+/// on it.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Progress {
     /// The source's leader epoch of the newest batch that was fetched.
@@ -32,7 +33,8 @@ pub struct Progress {
     /// The offsets that the source deleted before they were copied.
     #[prost(int64, tag = "3")]
     pub(super) missed_offsets: i64,
-    /// When the partition last had everything, or else began, in ms since 1970. It is 0 before the first command.
+    /// When the partition was last caught up with its source, or else when copying began, in ms since 1970. It is 0
+    /// before the first command.
     #[prost(int64, tag = "4")]
     pub(super) complete_at: i64,
 }
@@ -55,7 +57,7 @@ pub(super) struct LastBatch {
 /// Why a partition is no longer copied.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Stop {
-    /// What has happened.
+    /// The [`StopReason`].
     #[prost(enumeration = "StopReason", tag = "1")]
     pub reason: i32,
     /// The details, for an operator.
@@ -63,7 +65,7 @@ pub struct Stop {
     pub message: String,
 }
 
-/// What stops a partition.
+/// The kind of problem for which a partition is no longer copied.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum StopReason {
     /// The source has sent a batch that cannot be copied.
@@ -85,7 +87,7 @@ impl LastBatch {
 }
 
 impl Stop {
-    /// Returns one with its message cut to the length limit.
+    /// Returns a stop whose message is truncated to the length limit.
     pub fn new(reason: StopReason, mut message: String) -> Self {
         message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
         Self { reason: reason.into(), message }

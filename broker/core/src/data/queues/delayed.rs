@@ -6,10 +6,10 @@ use std::ops::RangeBounds;
 use crate::delayed_budget::DelayedBudget;
 use crate::queue::{DelayedRecord, MAX_DELAYED};
 
-/// Delayed records, and which of them the coordinator does not know as they are.
+/// The delayed records of a queue, and their changes that the coordinator has not confirmed yet.
 pub(super) struct Delayed {
     by_offset: BTreeMap<i64, DelayedRecord>,
-    /// Times and offsets.
+    /// The due time and the offset of each record.
     by_time: BTreeSet<(i64, i64)>,
     /// The offsets that were added or removed since the last confirmed save, with the number of that change.
     unsaved: BTreeMap<i64, u64>,
@@ -69,7 +69,8 @@ impl Delayed {
         self.unsaved.insert(record.offset, change);
     }
 
-    /// Makes the records due that have failed. That is saved only as they leave, so that no save grows with their number.
+    /// Makes all records due that wait for a retry. This is saved only as they leave, so that the size of a save does
+    /// not grow with their number.
     pub(super) fn end_backoffs(&mut self) {
         for record in self.by_offset.values_mut().filter(|record| record.attempts > 0) {
             self.by_time.remove(&(record.not_before, record.offset));

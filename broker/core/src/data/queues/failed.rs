@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::delayed_budget::DelayedBudget;
 use crate::queue::{FailedRange, MAX_FAILED_RANGES};
 
-/// Ranges of failed records, and which of them the coordinator does not know as they are.
+/// The ranges of failed records of a queue, and their changes that the coordinator has not confirmed yet.
 ///
 /// Invariant: the ranges do not overlap.
 pub(super) struct Failed {
@@ -115,7 +115,7 @@ impl Failed {
     }
 }
 
-/// Whether a range follows another at once, and has failed in the same way.
+/// Whether a range directly follows another, and has failed in the same way.
 fn are_alike(before: &FailedRange, after: &FailedRange) -> bool {
     before.last + 1 == after.first
         && before.attempts == after.attempts

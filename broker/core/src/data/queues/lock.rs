@@ -5,7 +5,7 @@
 //! leaves no lock behind, and two workers that have read the same records cannot both get them.
 //!
 //! `lock` walks the offsets in order, so records that wait for another attempt come before new ones. It finishes
-//! offsets without a record, sets aside records that are not due, and gives up those that are too old.
+//! offsets without a record, delays records that are not due, and gives up those that are too old.
 //!
 //! Poison messages are isolated by bisection. Once records have used half of their attempts, and at least two, each
 //! further take gets half as many of their batch, and no other records. A record's last retry is made alone.
@@ -29,7 +29,7 @@ struct Taking {
     records: usize,
     /// Base offset of the batch of the last record.
     batch: i64,
-    /// How many records it may have, if its first one has failed often.
+    /// The limit of records for this take, if its first record has failed often and is being isolated.
     isolated: Option<usize>,
 }
 
@@ -163,8 +163,8 @@ impl QueueState {
         self.end = self.end.max(Some(span.last + 1));
     }
 
-    /// Returns how many of some records may be taken, and no others with them, if they have failed often. So one bad record does
-    /// not use up the attempts of its whole batch.
+    /// Returns how many records of a span may be taken, without any others, if they have failed often. This keeps one
+    /// bad record from using up the attempts of its whole batch.
     fn isolated_records(&self, span: &Span, run: &Run, mode: Mode) -> Option<usize> {
         let limit = self.settings.attempt_limit?;
         if mode == Mode::Driver {
@@ -228,7 +228,7 @@ impl Taking {
     }
 }
 
-/// Whether a range follows another at once, and has the same history.
+/// Whether a range directly follows another, and has the same history.
 fn continues(before: &LockedRange, range: &LockedRange) -> bool {
     before.last + 1 == range.first && LockedRange { first: range.first, last: range.last, ..*before } == *range
 }

@@ -1,4 +1,9 @@
 //! The loads, saves and checks of one queue that its coordinator has not answered, and what it has confirmed.
+//!
+//! Messages and answers can be lost, repeated or overtaken. So each message has a new sequence number, and remembers
+//! the last change that it contains.
+//!
+//! Invariant: an answer confirms only the changes that its own message contained (queue rule 2).
 
 use std::collections::VecDeque;
 
@@ -10,14 +15,15 @@ const ANSWER_MS: u64 = 400;
 const QUICK_RETRY_MS: u64 = 50;
 /// How soon to ask the coordinator again once more than `QUICK_RETRIES` messages have had no answer.
 const SLOW_RETRY_MS: u64 = 500;
-/// Number of messages without an answer after which the longer of these counts.
+/// Number of unanswered messages after which `SLOW_RETRY_MS` replaces `QUICK_RETRY_MS`.
 const QUICK_RETRIES: u32 = 40;
-/// Most messages whose answers still count.
+/// Maximum number of unanswered messages whose answers are still accepted.
 const KEPT: usize = 8;
-/// For how long after a confirmed message the queue is taken as not reset (queue rule 6).
+/// How long after a confirmed message the leader assumes that the queue was not reset (queue rule 6).
 const FRESH_MS: u64 = 5_000;
 
-/// One message is in flight at a time, unless it had to be repeated (queue rule 3).
+/// The messages of one queue to its coordinator. One is in flight at a time, unless it had to be repeated (queue rule
+/// 3).
 #[derive(Default)]
 pub(super) struct Messages {
     sent: VecDeque<Sent>,
@@ -33,7 +39,7 @@ pub(super) struct Messages {
 #[derive(Clone, Copy)]
 struct Sent {
     sequence: u64,
-    /// The last change that it holds.
+    /// The number of the last change that the message contains.
     change: u64,
     at: Monotonic,
 }
@@ -53,7 +59,7 @@ impl Messages {
         self.fresh_until.is_some_and(|until| now < until)
     }
 
-    /// Stops believing earlier answers, and those that are on their way.
+    /// Discards earlier confirmations, and ignores the answers that are still in flight.
     pub(super) fn invalidate(&mut self) {
         self.fresh_until = None;
         self.forget_sent();
@@ -89,7 +95,7 @@ impl Messages {
         self.sent.back().is_some_and(|sent| sent.sequence == sequence)
     }
 
-    /// Notes that a message did not reach the coordinator, or not as the coordinator.
+    /// Records that a message did not reach the coordinator, or reached a node that no longer is the coordinator.
     pub(super) fn note_failed(&mut self, sequence: u64, now: Monotonic) {
         if self.is_newest(sequence) {
             let pause_ms = if self.tries > QUICK_RETRIES { SLOW_RETRY_MS } else { QUICK_RETRY_MS };

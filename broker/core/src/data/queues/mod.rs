@@ -1,5 +1,11 @@
 //! All queues that the leader of one partition runs. [`crate::queue`] has their requests and settings.
 //!
+//! Workers finish records in any order, so one offset cannot describe a group's progress. A queue is therefore an end
+//! offset, from which on nothing was handed out, and lists of the exceptions below it: the window of unfinished
+//! records, the delayed records, and the failed ones. The leader keeps this as soft state, so that handing out a record
+//! needs no entry in any log. It saves the state at the group's coordinator, and confirms an acknowledgement only after
+//! that. Locks are not saved: after a leader change, their records are delivered again.
+//!
 //! Invariant: a record below a queue's end is finished, unless the queue lists it.
 
 mod delayed;
@@ -24,10 +30,11 @@ use crate::queue::{Action, MAX_QUEUES, Origin, QueueError, QueueReply, QueueRequ
 use crate::time::Deadlines;
 use crate::view::View;
 
-/// Soft state of the data machine.
+/// The queues that a partition's leader runs, which are soft state of the data machine.
 #[derive(Default)]
 pub(super) struct Queues {
-    /// Boxed, because the map makes room for eleven, and most partitions have one.
+    /// The queue of each group. They are boxed, because a node of the map allocates space for eleven, and most
+    /// partitions have one.
     by_group: BTreeMap<String, Box<RunningQueue>>,
     deadlines: Deadlines,
     /// Numbers the messages to coordinators (queue rule 1).

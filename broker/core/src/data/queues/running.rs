@@ -22,14 +22,14 @@ use crate::view::View;
 
 /// How long a request waits for the coordinator.
 const COORDINATOR_WAIT_MS: u64 = 5_000;
-/// After how long an unused queue leaves the memory.
+/// How long an unused queue stays in memory.
 const IDLE_MS: u64 = 600_000;
 /// After how long the next waiter is woken, if the last one has left records.
 const WAKE_MS: u64 = 50;
 /// How often the log says that a queue is full of delayed records.
 const WARNING_MS: u64 = 3_600_000;
 
-/// What a step of a queue sees and changes beside the queue.
+/// The context of one step of a queue: the leader's state that it reads, and the outcome that it adds to.
 pub(super) struct QueueStep<'a, 'b> {
     pub(super) at: &'a LeaderContext<'b>,
     /// The view as of the last folded entry.
@@ -53,11 +53,11 @@ impl QueueStep<'_, '_> {
 /// A queue in the memory of its leader.
 pub(super) struct RunningQueue {
     id: Arc<QueueId>,
-    /// The kind of caller that loads it.
+    /// The kind of caller for which the queue is loaded.
     pub(super) loader: Origin,
     /// The id of the subscription that it is for.
     pub(super) subscription: Option<Uuid>,
-    /// `None` until it is loaded.
+    /// The queue's state, or `None` until it is loaded.
     state: Option<QueueState>,
     /// The image that the state's settings are from.
     image: Weak<Image>,
@@ -68,16 +68,16 @@ pub(super) struct RunningQueue {
     wake_at: Option<Monotonic>,
     unsaved: VecDeque<UnsavedReply>,
     used_at: Monotonic,
-    /// From when on the log may say again that the queue is full.
+    /// The earliest time for the next warning that the queue is full.
     warns_from: Monotonic,
-    /// Whether the queue has to leave the memory. Its next use loads it again.
+    /// Whether the queue has to be dropped from memory. Its next use loads it again.
     pub(super) is_over: bool,
 }
 
 struct Waiter {
     id: u64,
     token: Token,
-    /// Whether it waits until the queue is ready. Otherwise it waits for records.
+    /// Whether the request waits until the queue is ready. Otherwise it waits for records.
     for_ready: bool,
 }
 
@@ -226,7 +226,7 @@ impl RunningQueue {
         }
     }
 
-    /// Returns whether records may be handed out. If the coordinator has to be asked first, sees to that.
+    /// Returns whether records may be handed out. If the coordinator has to be asked first, schedules that.
     fn prepare(&mut self, now: Monotonic) -> bool {
         let is_ready = self.is_ready(now);
         if !is_ready && self.state.as_ref().is_none_or(|state| state.end.is_some()) {
@@ -312,7 +312,8 @@ impl RunningQueue {
         }
     }
 
-    /// Gives up the queue: what is not saved is delivered again.
+    /// Drops the queue, and answers all requests that wait for it. Records whose changes are not saved are delivered
+    /// again.
     pub(super) fn end(&mut self, error: &QueueError, for_waiters: &QueueReply, step: &mut QueueStep<'_, '_>) {
         self.is_over = true;
         self.answer_waiters(|_| true, for_waiters, step);
@@ -431,7 +432,8 @@ impl RunningQueue {
         self.wake_at
     }
 
-    /// Whether the coordinator means the same subscription. If not, its image or that of this node lags, and will catch up.
+    /// Whether the coordinator has loaded the queue of the same subscription. If not, its image or this node's lags,
+    /// and will catch up.
     fn is_own(&self, loaded: &Loaded) -> bool {
         if planted!(OldSubscriptionLoaded) {
             return true;

@@ -79,7 +79,8 @@ impl QueueState {
         }
     }
 
-    /// Returns the first of some offsets that is not below the start. As in Kafka, the others are settled without effect.
+    /// Returns the first offset from `first` on that is not below the queue's start. As in Kafka, settling earlier ones
+    /// has no effect.
     fn first_unfinished(&self, first: i64, last: i64) -> i64 {
         let start = self.window.all().next().map(|span| span.first).or(self.end).unwrap_or(0);
         let delayed = self.delayed.within(first..=last, 1);

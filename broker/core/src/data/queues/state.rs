@@ -15,7 +15,7 @@ use crate::view::View;
 
 /// Longest back-off of a group.
 const MAX_BACKOFF_MS: u64 = 3_600_000;
-/// Room for what the node puts before a worker's reason for a dead letter.
+/// The bytes that are reserved for the text that the node puts before a worker's reason for a dead letter.
 const REASON_PREFIX_BYTES: usize = 30;
 
 /// What a group has done with the records of a partition.
@@ -226,7 +226,7 @@ impl QueueState {
         }
     }
 
-    /// Lets records that were removed from the window wait.
+    /// Delays records that were removed from the window until `not_before`.
     pub(super) fn delay(&mut self, span: &Span, not_before: i64) {
         let change = self.change();
         for offset in span.first..=span.last {
@@ -253,7 +253,8 @@ impl QueueState {
         self.window.insert(Span { state: SpanState::Dead(reason.into()), not_before: 0, ..span });
     }
 
-    /// Counts records that get no letter, and keeps their offsets. One save has that and their end (queue rule 11).
+    /// Counts records that get no dead letter, and keeps their offsets. The same save stores this and their removal
+    /// from the window (queue rule 11).
     fn keep_failed(&mut self, span: &Span, why: DropReason, reason: &str, wall: Timestamp) {
         self.count_dropped(why, span.records() as u64);
         if !self.settings.keeps_failed {

@@ -7,7 +7,7 @@ use highwater_protocol::ids::Monotonic;
 
 use crate::queue::{Holder, StoredRange};
 
-/// Stands in place of a time for a record that was sent again by hand: it is due at once, whatever its age.
+/// The `not_before` of a record that an operator has resent. Such a record is due at once, whatever its age.
 pub(super) const RESENT: i64 = -1;
 
 /// Ranges of records, by their first offset.
@@ -64,7 +64,7 @@ impl Span {
         matches!(self.state, SpanState::Locked(own, _) if own == holder)
     }
 
-    /// Returns when its lock ends, if it has one that times out.
+    /// Returns when the span's lock ends, if it has one that times out.
     pub(super) fn lock_timeout(&self) -> Option<Monotonic> {
         match self.state {
             SpanState::Locked(_, until) => until,
@@ -72,7 +72,7 @@ impl Span {
         }
     }
 
-    /// Whether it follows another span at once, and has the same state.
+    /// Whether this span directly follows another, and has the same state.
     fn continues(&self, before: &Self) -> bool {
         before.last + 1 == self.first
             && before.attempts == self.attempts
