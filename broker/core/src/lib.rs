@@ -1,7 +1,7 @@
 //! The state machines, and the settings.
 //!
-//! This crate only decides and folds. It has no clock, I/O, threads or randomness, and never iterates over a map in random
-//! order: the time and new ids come in with each request.
+//! This crate only decides and folds. It has no clock, I/O, threads or randomness, and never iterates over a map in
+//! random order: the time and new ids come in with each request.
 
 #[macro_use(planted)]
 extern crate highwater_protocol;

@@ -37,7 +37,8 @@ pub struct Token(pub u64);
 pub struct LeaderContext<'a> {
     /// Monotonic clock.
     pub now: Monotonic,
-    /// Wall clock: the host's, unless that is far from those of most nodes. Without a majority, the latest of those that disagree.
+    /// Wall clock: the host's, unless that is far from those of most nodes. Without a majority, the latest of those
+    /// that disagree.
     pub wall: Timestamp,
     /// How far the earliest clock is behind `wall`, while clocks disagree and there is no majority. Otherwise 0.
     pub dispute_ms: i64,
@@ -58,7 +59,8 @@ pub struct LeaderContext<'a> {
 }
 
 impl LeaderContext<'_> {
-    /// Returns the time by which state expires. What is stamped with `wall` then never expires early, whichever clock is right.
+    /// Returns the time by which state expires. What is stamped with `wall` then never expires early, whichever clock
+    /// is right.
     pub fn earliest(&self) -> Timestamp {
         Timestamp(self.wall.0.saturating_sub(self.dispute_ms))
     }
@@ -168,7 +170,8 @@ pub trait Machine: Default + Send + 'static {
     fn needs_update(&self, _config: &TopicConfig) -> bool {
         false
     }
-    /// Whether the last folded entry may wait briefly to be flushed with others, because the machine gets thousands of small ones.
+    /// Whether the last folded entry may wait briefly to be flushed with others, because the machine gets thousands of
+    /// small ones.
     fn lingers(&self) -> bool {
         false
     }
@@ -189,12 +192,13 @@ pub trait Machine: Default + Send + 'static {
     fn validates_batches(&self) -> bool {
         false
     }
-    /// Estimates the memory of the state that clients can pile up. It is called after each step, so it must not iterate.
+    /// Estimates the memory of the state that clients can pile up. It is called after each step, so it must not
+    /// iterate.
     fn state_bytes(&self) -> usize {
         0
     }
-    /// Estimates the memory that a request needs on each replica, if that can be far more than its own size. The leader rejects the
-    /// request without deciding it unless this much is free.
+    /// Estimates the memory that a request needs on each replica, if that can be far more than its own size. The leader
+    /// rejects the request without deciding it unless this much is free.
     fn working_bytes(&self, _request: &Self::Request) -> usize {
         0
     }

@@ -10,7 +10,8 @@
 /// With this much memory or more, a node's fixed buffers have their full size.
 const FULL_BYTES: u64 = 2 << 30;
 
-// The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect and read.
+// The thresholds, in sixteenths of the limit. State stops first, because it stays, and clients still have to connect
+// and read.
 /// The budget for the lists of segments, and of their objects in the bucket.
 const SEGMENT_BUDGET: usize = 5;
 /// The budget for the state of all kinds. It applies only once the node's use exceeds [`STATE_BUDGET_APPLIES`].
@@ -91,7 +92,8 @@ impl MemoryUse {
         self.sixteenths(SEGMENT_BUDGET).min(self.grown_to(SHORT, held_bytes)).max(self.reserve_bytes())
     }
 
-    /// Returns what each kind of state may have under any pressure. Existing clients may also exceed the budget by this much.
+    /// Returns what each kind of state may have under any pressure. Existing clients may also exceed the budget by this
+    /// much.
     pub fn reserve_bytes(self) -> usize {
         self.limit_bytes / 32
     }

@@ -9,8 +9,8 @@ pub(crate) fn millis(timeout_ms: i32) -> u64 {
     u64::try_from(timeout_ms).unwrap_or(0)
 }
 
-/// The next deadline of each group. It may be earlier than necessary: the group is then checked too early, and scheduled
-/// again.
+/// The next deadline of each group. It may be earlier than necessary: the group is then checked too early, and
+/// scheduled again.
 #[derive(Default)]
 pub(crate) struct Deadlines {
     by_time: BTreeSet<(Monotonic, String)>,

@@ -8,7 +8,8 @@ use crate::controller::image::Image;
 
 /// What readers see, as of one entry.
 pub trait ReaderView: Clone + Send + Sync {
-    /// Returns the first offset of the oldest open transaction. Consumers of committed records cannot read from there on.
+    /// Returns the first offset of the oldest open transaction. Consumers of committed records cannot read from there
+    /// on.
     fn unstable_from(&self) -> Option<Offset> {
         None
     }

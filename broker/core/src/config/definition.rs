@@ -225,7 +225,8 @@ impl ConfigDef {
         checked.map_err(|reason| format!("Invalid value {shown} for configuration {}: {reason}", self.name))
     }
 
-    /// Returns the canonical spelling of a stored value. An invalid one stays as it is, so that an operator can find it.
+    /// Returns the canonical spelling of a stored value. An invalid one stays as it is, so that an operator can find
+    /// it.
     pub fn canonical(&self, value: &str) -> String {
         (self.spelling)(&self.normalized(value)).unwrap_or_else(|_| value.to_owned())
     }

@@ -13,7 +13,8 @@ pub struct Broker {
     pub node_id: i32,
     /// Id of the broker's data directory.
     pub directory_id: Uuid,
-    /// Random number of the broker's current run. An image that contains a process's own incarnation is not older than that process.
+    /// Random number of the broker's current run. An image that contains a process's own incarnation is not older than
+    /// that process.
     pub incarnation: u64,
     /// Rack, if it has one.
     pub rack: Option<String>,

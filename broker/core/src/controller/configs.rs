@@ -1,8 +1,8 @@
 //! AlterConfigs and IncrementalAlterConfigs, for topics, brokers, groups and client metrics.
 //!
-//! If several things are wrong, the error is the same as Kafka's. The order of the checks is: a duplicate resource or key,
-//! a null value, an unknown resource type; then the operation, each value, and all settings together; and last whether the
-//! resource exists.
+//! If several things are wrong, the error is the same as Kafka's. The order of the checks is: a duplicate resource or
+//! key, a null value, an unknown resource type; then the operation, each value, and all settings together; and last
+//! whether the resource exists.
 
 use highwater_protocol::capacity::check_length;
 use highwater_protocol::error_code::ErrorCode;
@@ -396,8 +396,8 @@ fn checked_value(
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
 /// remove a delayed one.
 ///
-/// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a topic
-/// with delayed delivery, whatever its policy.
+/// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a
+/// topic with delayed delivery, whatever its policy.
 pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     if !DELIVERY_DELAY_ENABLE.get(topic) {
         return Ok(());

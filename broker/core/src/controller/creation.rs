@@ -27,8 +27,8 @@ use crate::config::{Setting, Settings, table};
 use crate::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::rejection::Rejection;
 
-/// Default number of replicas, so that a partition survives the loss of one. With fewer brokers, the missing replicas are
-/// added when brokers join.
+/// Default number of replicas, so that a partition survives the loss of one. With fewer brokers, the missing replicas
+/// are added when brokers join.
 const DEFAULT_REPLICAS: usize = 3;
 
 /// Whether a topic is new, or is restored from a backup.
@@ -51,8 +51,8 @@ pub(super) fn create(
     })
 }
 
-/// Returns the changes that create a topic of a backup, with its id and its target of replicas. Its name may collide with others
-/// of the backup, as those of one request may.
+/// Returns the changes that create a topic of a backup, with its id and its target of replicas. Its name may collide
+/// with others of the backup, as those of one request may.
 pub(super) fn create_restored(
     image: &Image,
     topic: &CreatableTopic,

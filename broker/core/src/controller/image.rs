@@ -41,7 +41,8 @@ use crate::rejection::Rejection;
 /// Stands for a node id where the settings of the whole cluster are meant, without those set for a single broker.
 pub(super) const NO_NODE: i32 = -1;
 
-/// The entry of the controller's log that made an image. Of two committed images, the newer one has the greater position.
+/// The entry of the controller's log that made an image. Of two committed images, the newer one has the greater
+/// position.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct ImagePosition {
     /// The entry's term.
@@ -52,7 +53,8 @@ pub struct ImagePosition {
 
 /// The image: the state of the controller, as of one entry.
 ///
-/// Each entry makes a new image. Whatever clients can pile up is in persistent maps, so that it costs only its own size.
+/// Each entry makes a new image. Whatever clients can pile up is in persistent maps, so that it costs only its own
+/// size.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Image {
     /// Cluster id.
@@ -397,8 +399,8 @@ impl Image {
 mod tests {
     use super::*;
 
-    /// A snapshot contained each level once, so the epoch fell to the number of features. Clients keep the highest epoch
-    /// that they have seen, and would have missed later changes.
+    /// A snapshot contained each level once, so the epoch fell to the number of features. Clients keep the highest
+    /// epoch that they have seen, and would have missed later changes.
     #[test]
     fn the_epoch_of_feature_levels_survives_a_snapshot() {
         let mut image = Image::default();

@@ -109,7 +109,8 @@ impl ControllerMachine {
         self.free_memory = free_memory;
     }
 
-    /// Decides a request. Returns the command with its changes, if it has any, and the reply. Logins expire by `earliest`.
+    /// Decides a request. Returns the command with its changes, if it has any, and the reply. Logins expire by
+    /// `earliest`.
     pub(crate) fn command_for(&self, request: Request, wall: Timestamp, earliest: Timestamp) -> (Option<Bytes>, Reply) {
         let at =
             Deciding { image: &self.image, avoided: &self.avoided, free_memory: &self.free_memory, wall, earliest };

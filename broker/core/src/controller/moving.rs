@@ -4,8 +4,8 @@ use super::image::{Partition, ReplicaId};
 use super::placement::new_replica;
 
 impl Partition {
-    /// Returns the partition with its replicas on other nodes. A replica that was leaving and is assigned again keeps its
-    /// id, because its Raft group may still contain it.
+    /// Returns the partition with its replicas on other nodes. A replica that was leaving and is assigned again keeps
+    /// its id, because its Raft group may still contain it.
     pub(super) fn moved_to(&self, nodes: &[i32], next_replica: &mut u32) -> Self {
         let mut moved = self.clone();
         moved.leaving.extend(self.replicas.iter().filter(|replica| !nodes.contains(&replica.node_id)));
@@ -39,7 +39,8 @@ impl Partition {
             replaced.recovers_from = 0;
         }
 
-        // With its old id, the empty replica could vote twice in a term (safety rule 12). One that was leaving needs no successor.
+        // With its old id, the empty replica could vote twice in a term (safety rule 12). One that was leaving needs no
+        // successor.
         if let Some(assigned) = replaced.replicas.iter_mut().find(|replica| **replica == lost) {
             *assigned = new_replica(node_id, next_replica);
             replaced.joining.retain(|raft_id| *raft_id != lost.raft_id);

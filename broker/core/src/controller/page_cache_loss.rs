@@ -1,9 +1,10 @@
 //! Partitions with `flush.mode=os` whose replicas have lost their page caches.
 //!
-//! Such a replica may lack acknowledged records, so it withdraws. While the others are a majority, they continue and accept
-//! it again as a new replica. Without a majority, nobody knows what was committed. Then all replicas withdraw and report
-//! the ends of their logs. The one with the longest log becomes the only voter, in a term above all others, and the rest
-//! follow it under new ids. If a majority is lost for good, an operator chooses the replica ([`super::recovery`]).
+//! Such a replica may lack acknowledged records, so it withdraws. While the others are a majority, they continue and
+//! accept it again as a new replica. Without a majority, nobody knows what was committed. Then all replicas withdraw
+//! and report the ends of their logs. The one with the longest log becomes the only voter, in a term above all others,
+//! and the rest follow it under new ids. If a majority is lost for good, an operator chooses the replica
+//! ([`super::recovery`]).
 
 use highwater_protocol::ids::EntryId;
 use uuid::Uuid;
@@ -48,12 +49,12 @@ pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, end: LogEnd) ->
 }
 
 impl Partition {
-    /// Whether the replicas that are not withdrawn may lack a majority. During a membership change, the controller does not
-    /// know who votes: the old replicas, the new ones, or the new ones with a leader that is about to leave. All of these
-    /// must have a majority.
+    /// Whether the replicas that are not withdrawn may lack a majority. During a membership change, the controller does
+    /// not know who votes: the old replicas, the new ones, or the new ones with a leader that is about to leave. All of
+    /// these must have a majority.
     ///
-    /// This is not the negation of [`Self::has_majority`]. It ignores which nodes are alive, and is false unless a replica has
-    /// withdrawn or a sole voter has followers.
+    /// This is not the negation of [`Self::has_majority`]. It ignores which nodes are alive, and is false unless a
+    /// replica has withdrawn or a sole voter has followers.
     pub fn lacks_majority(&self) -> bool {
         let is_able = self.has_usable_majority(self.known_voters())
             && self.has_usable_majority(self.replicas.iter())
@@ -65,8 +66,8 @@ impl Partition {
         may_have_lost_records && !is_able
     }
 
-    /// Returns two counts: the replicas that vote, as far as the controller knows, and those of them that are able to vote
-    /// and on live nodes.
+    /// Returns two counts: the replicas that vote, as far as the controller knows, and those of them that are able to
+    /// vote and on live nodes.
     pub fn voters(&self, is_alive: impl Fn(i32) -> bool) -> (usize, usize) {
         let mut all = 0;
         let mut able = 0;
@@ -79,8 +80,8 @@ impl Partition {
         (all, able)
     }
 
-    /// Whether a majority of the replicas is able to vote. Without one, there is no leader. [`Self::lacks_majority`] is not
-    /// its negation.
+    /// Whether a majority of the replicas is able to vote. Without one, there is no leader. [`Self::lacks_majority`] is
+    /// not its negation.
     pub fn has_majority(&self, is_alive: impl Fn(i32) -> bool) -> bool {
         let (all, able) = self.voters(is_alive);
         able * 2 > all
@@ -98,7 +99,8 @@ impl Partition {
         able * 2 > all
     }
 
-    /// Returns the replicas that vote, as far as the controller knows: not yet the joining ones, and still the leaving ones.
+    /// Returns the replicas that vote, as far as the controller knows: not yet the joining ones, and still the leaving
+    /// ones.
     fn known_voters(&self) -> impl Iterator<Item = &ReplicaId> {
         self.replicas.iter().filter(|replica| !self.joining.contains(&replica.raft_id)).chain(&self.leaving)
     }
@@ -133,8 +135,8 @@ impl Partition {
         self.with_sole_voter(longest, term, next_replica)
     }
 
-    /// Returns the partition with the replica that an operator chose as its only voter, and new ids for all replicas. The
-    /// terms of the lost replicas are unknown.
+    /// Returns the partition with the replica that an operator chose as its only voter, and new ids for all replicas.
+    /// The terms of the lost replicas are unknown.
     fn restarted_from(&self, chosen: &LogEnd, next_replica: &mut u32) -> Self {
         if chosen.last == EntryId::default() {
             // Its log is empty, so it has nothing to continue with.
@@ -145,8 +147,8 @@ impl Partition {
         Self { recovered_in_term: term, ..self.with_sole_voter(chosen, term, next_replica) }
     }
 
-    /// Returns the partition with new ids for all replicas. The one with the chosen log is the only voter until others join.
-    /// That log is the longest, or an operator's choice.
+    /// Returns the partition with new ids for all replicas. The one with the chosen log is the only voter until others
+    /// join. That log is the longest, or an operator's choice.
     pub(super) fn with_sole_voter(&self, chosen: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
         debug_assert!(term > chosen.known_term, "the sole voter would use a term again");
 
@@ -154,7 +156,8 @@ impl Partition {
         let node_id = ReplicaId::from_raft_id(chosen.raft_id).node_id;
         let replicas: Vec<ReplicaId> = self.nodes().map(|node_id| new_replica(node_id, next_replica)).collect();
 
-        // The log may be on a node that a reassignment is leaving. Its replica then leaves again, once the others have joined.
+        // The log may be on a node that a reassignment is leaving. Its replica then leaves again, once the others have
+        // joined.
         let stays = replicas.iter().find(|replica| replica.node_id == node_id).copied();
         let first = stays.unwrap_or_else(|| new_replica(node_id, next_replica));
         let joining: Vec<u64> =

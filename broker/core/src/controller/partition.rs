@@ -14,8 +14,8 @@ pub struct Topic {
     pub id: Uuid,
     /// Partitions, in the order of their numbers.
     pub partitions: Vec<Partition>,
-    /// Number of replicas that each partition gets as soon as there are enough brokers; 0 if it keeps the replicas that it
-    /// has.
+    /// Number of replicas that each partition gets as soon as there are enough brokers; 0 if it keeps the replicas that
+    /// it has.
     pub target_replicas: u32,
 }
 
@@ -40,11 +40,11 @@ pub struct Partition {
     pub log_ends: Vec<LogEnd>,
     /// The only voter, after a majority had lost its page caches: the replica with the longest log.
     pub sole_voter: Option<SoleVoter>,
-    /// Raft id of the replica that an operator has chosen as the only voter, until it has reported the end of its log; 0
-    /// for none.
+    /// Raft id of the replica that an operator has chosen as the only voter, until it has reported the end of its log;
+    /// 0 for none.
     pub recovers_from: u64,
-    /// Term in which the replica that an operator chose became the only voter; 0 if there was none. Logs that have not been
-    /// in the Raft group since then may contain other records, and are ignored.
+    /// Term in which the replica that an operator chose became the only voter; 0 if there was none. Logs that have not
+    /// been in the Raft group since then may contain other records, and are ignored.
     pub recovered_in_term: u64,
 }
 

@@ -22,7 +22,8 @@ use crate::rejection::Rejection;
 /// Limit of new partitions per request.
 pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
-/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
+/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have
+/// it.
 #[derive(Default)]
 pub struct AvoidedNodes {
     /// Nodes that have announced their stop, or send no heartbeats. They are fenced only after several seconds.
@@ -59,10 +60,10 @@ impl FreeMemory {
 
 /// Chooses brokers for one partition after another, and counts what they get.
 ///
-/// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
-/// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or memory, and
-/// before that a drained one. A broker that is being removed gets none.
+/// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas
+/// of a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few
+/// others, and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or
+/// memory, and before that a drained one. A broker that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -326,7 +327,8 @@ pub(super) fn check_nodes(image: &Image, nodes: &[i32]) -> Result<(), Rejection>
     }
 }
 
-/// Checks an assignment by a client for a new partition. The topic's other partitions have `replication_factor` replicas.
+/// Checks an assignment by a client for a new partition. The topic's other partitions have `replication_factor`
+/// replicas.
 pub(super) fn check_new_partition(
     image: &Image,
     nodes: &[i32],

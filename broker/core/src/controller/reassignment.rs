@@ -1,5 +1,5 @@
-//! AlterPartitionReassignments and ListPartitionReassignments: partitions move to other brokers, or change their number of
-//! replicas.
+//! AlterPartitionReassignments and ListPartitionReassignments: partitions move to other brokers, or change their number
+//! of replicas.
 
 use std::collections::BTreeMap;
 
@@ -222,8 +222,8 @@ impl Partition {
     }
 }
 
-/// Returns topics that would get missing replicas when brokers join, but whose replication factor this request sets. They
-/// keep the requested one.
+/// Returns topics that would get missing replicas when brokers join, but whose replication factor this request sets.
+/// They keep the requested one.
 fn with_fixed_replication_factor(image: &Image, moved: &BTreeMap<(Uuid, i32), Partition>) -> Vec<Change> {
     let mut changes = Vec::new();
     for topic in image.topics().filter(|topic| topic.target_replicas > 0) {

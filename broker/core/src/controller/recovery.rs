@@ -1,9 +1,9 @@
 //! Recovery of partitions and clusters that have lost their majority for good: an operator chooses a replica, which
 //! continues as the only voter with the log that it has.
 //!
-//! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that comes
-//! back later starts empty and copies the log of the chosen one. If no replica is left, the partition starts again: from its
-//! backup, or empty.
+//! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that
+//! comes back later starts empty and copies the log of the chosen one. If no replica is left, the partition starts
+//! again: from its backup, or empty.
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::EntryId;
@@ -17,11 +17,11 @@ use super::limits::PRODUCER_ID_BLOCK;
 use super::placement::initial_partition;
 use crate::rejection::Rejection;
 
-/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
-/// one knowing.
+/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the
+/// chosen one knowing.
 const SKIPPED_IDS: u32 = 1_000_000;
-/// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and clients ignore a
-/// leader whose epoch is below one that they have seen.
+/// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and
+/// clients ignore a leader whose epoch is below one that they have seen.
 const SKIPPED_TERMS: u64 = 1_000_000;
 
 /// Notes that an operator has chosen a replica. It reports the end of its log next.
@@ -99,8 +99,8 @@ impl Image {
         ReplicaId::new(node_id, self.next_replica.saturating_add(SKIPPED_IDS))
     }
 
-    /// Returns the command that makes a replica the only voter of the controller's Raft group, and skips ids that may be in
-    /// use.
+    /// Returns the command that makes a replica the only voter of the controller's Raft group, and skips ids that may
+    /// be in use.
     pub fn recovery_command(&self, alone: ReplicaId, random: u64) -> Vec<u8> {
         let founders = self.controllers.as_ref().map(|group| group.founders.clone()).unwrap_or_default();
         let group = PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };

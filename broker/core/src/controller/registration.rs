@@ -117,8 +117,8 @@ fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
     }
 }
 
-/// Returns the controller's Raft group with the broker in it. The first broker reports the initial voters; if it reports
-/// none, it is the only one.
+/// Returns the controller's Raft group with the broker in it. The first broker reports the initial voters; if it
+/// reports none, it is the only one.
 fn controllers(image: &Image, registration: &Registration, has_new_disk: bool, next_replica: &mut u32) -> Partition {
     let node_id = registration.node_id;
     let Some(group) = &image.controllers else {

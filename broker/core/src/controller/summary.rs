@@ -1,4 +1,5 @@
-//! Says what a mirror or a restore changes, for the audit log. Other changes are described by the requests of their clients.
+//! Says what a mirror or a restore changes, for the audit log. Other changes are described by the requests of their
+//! clients.
 
 use highwater_protocol::acl::{Acl, PatternType};
 use highwater_protocol::ids::Timestamp;

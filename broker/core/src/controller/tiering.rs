@@ -43,7 +43,8 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
         ));
     }
     let config = image.config_with(after, NO_NODE, fixed);
-    // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
+    // A node may have started with that default since. It does not apply to the topic, and must not block other
+    // changes.
     if config.cleanup_policy.compact && (!was_tiered || CLEANUP_POLICY.is_set(after)) {
         return invalid(format!(
             "a compacted topic cannot be tiered: {REMOTE_STORAGE_ENABLE}=true needs cleanup.policy=delete. Backups \

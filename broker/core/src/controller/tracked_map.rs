@@ -1,4 +1,5 @@
-//! A sorted map that is copied in constant time, and compared with an earlier copy in the time of what has changed since.
+//! A sorted map that is copied in constant time, and compared with an earlier copy in the time of what has changed
+//! since.
 //!
 //! Nodes compare each new image with the last one, to find the topics and settings that they have to act on. Reading
 //! both maps would make every entry cost as much as the whole cluster. So the map also keeps a persistent list of its
@@ -20,8 +21,8 @@ const REMEMBERED_CHANGES: usize = 1024;
 #[derive(Clone)]
 pub(super) struct TrackedMap<K: Ord, V> {
     entries: RedBlackTreeMapSync<K, V>,
-    /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element shows where
-    /// a later copy went on. The list starts again once reading all entries costs no more than reading it.
+    /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element
+    /// shows where a later copy went on. The list starts again once reading all entries costs no more than reading it.
     changes: ListSync<K>,
 }
 
@@ -60,7 +61,8 @@ impl<K: Ord + Clone, V: Clone + PartialEq> TrackedMap<K, V> {
         }
     }
 
-    /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of this one.
+    /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of
+    /// this one.
     pub(super) fn changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a K> {
         let touched = match self.touched_since(before) {
             Some(keys) => keys,

@@ -110,9 +110,9 @@ impl DataMachine {
 
         let verdict = self.check_sequence(header, transaction.as_ref());
         if let SequenceCheck::Duplicate(original) = verdict {
-            // This comes before the checks of size and timestamps: a batch that is already in the log must not be rejected
-            // for newer settings. Kafka returns the original's timestamp even if the producer set it, so clients expect
-            // that.
+            // This comes before the checks of size and timestamps: a batch that is already in the log must not be
+            // rejected for newer settings. Kafka returns the original's timestamp even if the producer set it, so
+            // clients expect that.
             let reply = Reply::Appended {
                 base_offset: original.base_offset,
                 log_append_time: original.timestamp,
@@ -200,8 +200,8 @@ impl DataMachine {
     }
 
     /// Whether batches before this one may have been rejected temporarily, by this leader or by the previous one. The
-    /// producer then has to send them again first. If the answer reported a sequence gap instead, librdkafka would start a new epoch and
-    /// write unacknowledged records of other partitions a second time.
+    /// producer then has to send them again first. If the answer reported a sequence gap instead, librdkafka would
+    /// start a new epoch and write unacknowledged records of other partitions a second time.
     fn expects_earlier_batch(&self, at: &LeaderContext<'_>, header: &BatchHeader) -> bool {
         self.rejected_at.is_some_and(|rejected_at| {
             at.now < rejected_at.after_ms(RETRY_WINDOW_MS)

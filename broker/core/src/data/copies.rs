@@ -27,7 +27,8 @@ impl Copies {
         self.held = Some(batch);
     }
 
-    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after compaction.
+    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after
+    /// compaction.
     pub(super) fn fill_to(&mut self, end: Offset) {
         if let Some(batch) = self.held.take() {
             self.append(batch);

@@ -1,8 +1,8 @@
 //! Removes idle producers, by a command, so that all replicas do it at the same entry.
 //!
 //! A partition cannot remember every producer forever, but one that it forgets too early could write a retry twice. So
-//! only the leader measures idleness, by its monotonic clock. It uses a shorter idle time while the partition is crowded
-//! or memory is short, but then still waits longer than clients retry.
+//! only the leader measures idleness, by its monotonic clock. It uses a shorter idle time while the partition is
+//! crowded or memory is short, but then still waits longer than clients retry.
 //!
 //! Invariant: a producer with an open transaction is never removed.
 

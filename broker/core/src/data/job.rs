@@ -1,4 +1,5 @@
-//! What the requests of tiering and of mirrors share. Each belongs to a job that began in a term, and counts only in that term.
+//! What the requests of tiering and of mirrors share. Each belongs to a job that began in a term, and counts only in
+//! that term.
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
@@ -17,7 +18,8 @@ pub(super) enum JobDecision {
     Read(Reply),
 }
 
-/// Checks that a job began in the current term. Another leader may have deleted its objects in between (tiering rule 2).
+/// Checks that a job began in the current term. Another leader may have deleted its objects in between (tiering rule
+/// 2).
 pub(super) fn check_term(at: &LeaderContext<'_>, mut term: LeaderEpoch) -> Result<(), String> {
     if planted!(OldJobCounts) {
         term = at.epoch;

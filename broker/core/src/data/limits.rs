@@ -1,6 +1,7 @@
 //! The limits on the idempotent producers that a partition remembers.
 
-/// Most producers of a partition. Each costs memory until it has been idle for long, and a client may send any producer id.
+/// Most producers of a partition. Each costs memory until it has been idle for long, and a client may send any producer
+/// id.
 pub(super) const MAX_PRODUCERS: usize = 250_000;
 /// From this number of producers on, a partition is *crowded*: it removes them after a shorter idle time.
 pub(super) const CROWDED_PRODUCERS: usize = 10_000;

@@ -164,8 +164,8 @@ declare_replies! {
             code: ErrorCode,
             /// The error message.
             message: String,
-            /// The positions of the records that caused it, if it was not the whole batch. Several records are listed only
-            /// for their timestamps.
+            /// The positions of the records that caused it, if it was not the whole batch. Several records are listed
+            /// only for their timestamps.
             records: Vec<i32>,
         },
         /// The new log start.

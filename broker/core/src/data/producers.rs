@@ -1,5 +1,5 @@
-//! The windows of idempotent producers: for each producer id, its epoch and its last five batches, which is as many as a
-//! client may have in flight.
+//! The windows of idempotent producers: for each producer id, its epoch and its last five batches, which is as many as
+//! a client may have in flight.
 //!
 //! This is replicated state, except for the times at which the producers were last active.
 //!
@@ -18,8 +18,8 @@ use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
 const WINDOW: usize = 5;
-/// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it is
-/// ahead.
+/// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it
+/// is ahead.
 const MAX_BEFORE_WINDOW: i32 = i32::MAX / 2;
 
 /// The minimum time for which a producer is remembered after its last transaction.
@@ -57,7 +57,8 @@ struct ProducerState {
     batches: VecDeque<AcceptedBatch>,
     /// Number of consecutive records of this epoch that were accepted before those batches.
     records_before_window: i32,
-    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not saved.
+    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not
+    /// saved.
     written_at: Option<Timestamp>,
 }
 
@@ -89,11 +90,13 @@ impl AcceptedBatch {
 }
 
 impl ProducerState {
-    /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence numbers
-    /// of a failed batch for new records. Those are at least as new as the whole window; records from before it are not.
+    /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence
+    /// numbers of a failed batch for new records. Those are at least as new as the whole window; records from before it
+    /// are not.
     fn is_before_window(&self, header: &BatchHeader) -> bool {
         let Some(first) = self.batches.front() else { return false };
-        // A busy producer makes several batches in a millisecond, so the first one of the window may have the same time.
+        // A busy producer makes several batches in a millisecond, so the first one of the window may have the same
+        // time.
         let has_newer_batch = self.batches.iter().any(|batch| header.max_timestamp < batch.timestamp.0);
         let is_older = has_newer_batch && header.max_timestamp <= first.timestamp.0;
         let from_base = sequence_distance(header.base_sequence, first.base_sequence);
@@ -121,8 +124,8 @@ fn sequence_distance(from: i32, to: i32) -> i32 {
 
 /// How a batch relates to its producer's window.
 ///
-/// `Resumed`: the producer is unknown, but has sent batches before. `BeforeWindow`: the batch was accepted so long ago that
-/// its offset is no longer known.
+/// `Resumed`: the producer is unknown, but has sent batches before. `BeforeWindow`: the batch was accepted so long ago
+/// that its offset is no longer known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SequenceCheck {
     Next,
@@ -157,8 +160,8 @@ pub(super) struct Producers {
 impl Producers {
     /// Compares a batch with the window of its producer.
     ///
-    /// An unknown producer may start with any sequence number: its window may have expired, and a rejection would make it
-    /// renumber records that are already in the log. A new epoch starts at 0.
+    /// An unknown producer may start with any sequence number: its window may have expired, and a rejection would make
+    /// it renumber records that are already in the log. A new epoch starts at 0.
     pub(super) fn check(&self, header: &BatchHeader) -> SequenceCheck {
         let Some(state) = self.known.get(&header.producer_id) else {
             return match header.base_sequence {

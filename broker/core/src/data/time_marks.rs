@@ -1,8 +1,9 @@
 //! How old the entries of a crowded partition are at least.
 //!
-//! A new leader does not know when a producer was last active. If it began to count at its election, each election would keep all
-//! producers for another six minutes. So leaders write into the log how much time has passed. They count only the time in which
-//! they led, by their monotonic clocks: neither a wrong wall clock nor a time without a leader makes an entry older.
+//! A new leader does not know when a producer was last active. If it began to count at its election, each election
+//! would keep all producers for another six minutes. So leaders write into the log how much time has passed. They count
+//! only the time in which they led, by their monotonic clocks: neither a wrong wall clock nor a time without a leader
+//! makes an entry older.
 
 use highwater_protocol::ids::Index;
 use prost::Message;

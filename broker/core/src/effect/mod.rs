@@ -23,12 +23,13 @@ pub enum Effect {
     Verify(Verify),
     /// Ends a transaction in its partitions.
     WriteMarkers(WriteMarkers),
-    /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is fenced.
+    /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is
+    /// fenced.
     LogAbort(Arc<str>, &'static str),
     /// Asks a group's coordinator to load or save a queue of this partition.
     StoreQueue(StoreRequest),
-    /// Tells the leaders of partitions that these queues were reset or deleted. It is sent once: a leader that misses it
-    /// learns from its next save (queue rule 6).
+    /// Tells the leaders of partitions that these queues were reset or deleted. It is sent once: a leader that misses
+    /// it learns from its next save (queue rule 6).
     QueuesReplaced(Vec<QueueId>),
     /// Tells the leaders of partitions that these queues have unwritten dead letters, which a new leader does not know.
     DeadLettersWait(Vec<QueueId>),

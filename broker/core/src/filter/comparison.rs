@@ -10,7 +10,8 @@ use serde_json::value::RawValue;
 
 /// Most names in a path.
 const PATH_NAMES: usize = 64;
-/// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come first.
+/// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come
+/// first.
 const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
     ("==", &[Some(Ordering::Equal)]),
     ("!=", &[Some(Ordering::Less), Some(Ordering::Greater), None]),
@@ -103,8 +104,8 @@ fn find<'a>(json: &'a str, path: &str) -> Option<&'a str> {
     })
 }
 
-/// Finds the items of an array or an object with which a path begins, by the lengths of their names. It keeps no others, because a
-/// list of all would be many times as large as the JSON.
+/// Finds the items of an array or an object with which a path begins, by the lengths of their names. It keeps no
+/// others, because a list of all would be many times as large as the JSON.
 struct FirstStep<'a>(&'a str);
 
 impl<'de> Visitor<'de> for FirstStep<'_> {

@@ -1,10 +1,10 @@
 //! Queues: what one group has done with the records of one partition.
 //!
-//! The partition's leader runs a queue as soft state, and the group's coordinator stores it. Share consumers, workers over
-//! HTTP and push subscriptions all drive the same queue. `docs/internals/queues.md` has the numbered rules.
+//! The partition's leader runs a queue as soft state, and the group's coordinator stores it. Share consumers, workers
+//! over HTTP and push subscriptions all drive the same queue. `docs/internals/queues.md` has the numbered rules.
 //!
-//! This folder has what both sides and their callers share: requests, settings, and the stored form. The leader's side is
-//! `data/queues`, and the coordinator's is `group/share`.
+//! This folder has what both sides and their callers share: requests, settings, and the stored form. The leader's side
+//! is `data/queues`, and the coordinator's is `group/share`.
 
 mod failed;
 mod read;

@@ -1,4 +1,5 @@
-//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are due.
+//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are
+//! due.
 
 use std::ops::Range;
 
@@ -163,8 +164,8 @@ impl Read {
         Ok(())
     }
 
-    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether there
-    /// is room for more.
+    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether
+    /// there is room for more.
     fn add_record(&mut self, run: Run, next: &mut i64, last: i64) -> bool {
         // The offsets inside a batch are the producer's word.
         if (*next..=last).contains(&run.first) {

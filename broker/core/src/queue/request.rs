@@ -40,7 +40,8 @@ pub enum Action {
     },
     /// Ends a wait.
     EndWait(u64),
-    /// Settles records that a holder has locked, all or none. They must be in ascending order. The reply waits for a save.
+    /// Settles records that a holder has locked, all or none. They must be in ascending order. The reply waits for a
+    /// save.
     Settle(Holder, Vec<Settlement>),
     /// Settles single records, each on its own. The reply waits for a save.
     SettleEach(Vec<(Offset, Claim)>),
@@ -159,10 +160,11 @@ pub enum Verdict {
 /// A request about one record, from a caller without a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Claim {
-    /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the log
-    /// has the same record as in the lock's term.
+    /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the
+    /// log has the same record as in the lock's term.
     Locked(LockId, Verdict),
-    /// Deliver the finished record once more. The caller has checked that the log has it, and has had it since this epoch.
+    /// Deliver the finished record once more. The caller has checked that the log has it, and has had it since this
+    /// epoch.
     Resend(Option<LeaderEpoch>),
     /// Forget the failed records from this one up to a last offset.
     Discard(Offset),

@@ -1,8 +1,9 @@
 //! Recognizes delayed requests of clients that keep their epoch from one transaction to the next.
 //!
-//! Nothing in such a request says which transaction it means. But a client closes its connection before it repeats a request. So
-//! what arrives on an older connection than the last change of the id may be delayed. A new leader does not know the last
-//! connection, and accepts only those that were opened after its election. A live client connects again and repeats its request.
+//! Nothing in such a request says which transaction it means. But a client closes its connection before it repeats a
+//! request. So what arrives on an older connection than the last change of the id may be delayed. A new leader does not
+//! know the last connection, and accepts only those that were opened after its election. A live client connects again
+//! and repeats its request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

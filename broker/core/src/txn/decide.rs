@@ -1,7 +1,7 @@
 //! What a request of a client means for the state of its transactional id.
 //!
-//! A decision looks only at the replicated state, and results in at most one record. So nothing can come between its parts:
-//! fence, new epoch and end of a transaction are the same record (transaction rule 1).
+//! A decision looks only at the replicated state, and results in at most one record. So nothing can come between its
+//! parts: fence, new epoch and end of a transaction are the same record (transaction rule 1).
 
 use std::sync::Arc;
 
@@ -82,8 +82,8 @@ impl TxnMachine {
         }
     }
 
-    /// InitProducerId. A transaction that is still open is aborted first, and the epoch that its marker takes is given to
-    /// nobody: the aborted producer could take it for the answer to its own EndTxn (transaction rule 5).
+    /// InitProducerId. A transaction that is still open is aborted first, and the epoch that its marker takes is given
+    /// to nobody: the aborted producer could take it for the answer to its own EndTxn (transaction rule 5).
     fn init(
         &self,
         at: &LeaderContext<'_>,
@@ -352,8 +352,8 @@ fn end_with_new_epoch(
     TxnVerdict::Change(Arc::clone(id), new, Reply::Ended(announced))
 }
 
-/// Repeats the answer to an EndTxn. If the server has ended the transaction and used the last epoch for that, the producer
-/// first needs a new id.
+/// Repeats the answer to an EndTxn. If the server has ended the transaction and used the last epoch for that, the
+/// producer first needs a new id.
 fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Timestamp) -> TxnVerdict {
     let announced = known.announced();
     if announced.epoch < i16::MAX {
@@ -366,8 +366,8 @@ fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Tim
 }
 
 impl Transaction {
-    /// Aborts the open transaction because it took too long. A client that gets a new epoch with every transaction can go on
-    /// after that; others are fenced.
+    /// Aborts the open transaction because it took too long. A client that gets a new epoch with every transaction can
+    /// go on after that; others are fenced.
     pub(super) fn abort_by_server(&self, now: Timestamp) -> Self {
         // The epoch always rises. Otherwise the producer could miss the abort, and commit the second half of its
         // transaction (transaction rule 1).

@@ -4,8 +4,8 @@
 //! The txn machine is a partition of `__transaction_state`, and coordinates the transactional ids that belong to it.
 //!
 //! Each change of a transactional id is one record with its whole new state, in Apache Kafka's format. The result of a
-//! transaction is decided with one entry. Once that is committed, markers leave for all partitions of the transaction, and
-//! when all have confirmed theirs, another record says that it is complete.
+//! transaction is decided with one entry. Once that is committed, markers leave for all partitions of the transaction,
+//! and when all have confirmed theirs, another record says that it is complete.
 //!
 //! Nothing is remembered about markers that have left. The leader derives from the replicated state what is still to be
 //! done, so its successor continues where it stopped. A marker that comes again has no effect, because it carries the

@@ -1,7 +1,7 @@
 //! The transactions in one log: where each open one began, and the last decision about each producer.
 //!
-//! This is replicated state of the data machine and the group machine. A transaction opens with its first batch and ends
-//! with its marker.
+//! This is replicated state of the data machine and the group machine. A transaction opens with its first batch and
+//! ends with its marker.
 //!
 //! Consumers of committed records must not read beyond the first offset of the oldest open transaction, which is the
 //! last stable offset. A coordinator sends a marker until it is confirmed, so a copy may arrive during the producer's
@@ -37,8 +37,8 @@ pub(crate) struct ProducerInLog {
     pub(crate) coordinator_epoch: i32,
     /// The offset of the producer's last marker.
     marker_offset: Offset,
-    /// The newest timestamp of its open transaction. Its marker gets the same: with the time of the broker, each transaction with
-    /// old records would begin a new segment.
+    /// The newest timestamp of its open transaction. Its marker gets the same: with the time of the broker, each
+    /// transaction with old records would begin a new segment.
     timestamp: i64,
 }
 
@@ -122,9 +122,9 @@ impl Transactions {
         transactions
     }
 
-    /// Builds the marker that aborts a transaction which no coordinator knows. Returns `None` if the producer may have written
-    /// since the coordinators were asked: those records may belong to a new transaction. The marker repeats the last decision,
-    /// so that the next one of a coordinator still counts.
+    /// Builds the marker that aborts a transaction which no coordinator knows. Returns `None` if the producer may have
+    /// written since the coordinators were asked: those records may belong to a new transaction. The marker repeats the
+    /// last decision, so that the next one of a coordinator still counts.
     pub(crate) fn abort_hanging(
         &self,
         hanging: OpenTransaction,

@@ -1,5 +1,5 @@
-//! Soft state of the leader: which requests wait, which partitions have confirmed their markers, and what is due when. A new
-//! leader starts without it.
+//! Soft state of the leader: which requests wait, which partitions have confirmed their markers, and what is due when.
+//! A new leader starts without it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -80,8 +80,8 @@ impl Transaction {
         }
     }
 
-    /// The producer that a client uses from now on. While the markers of its last transaction are on their way, it may not
-    /// be in force yet.
+    /// The producer that a client uses from now on. While the markers of its last transaction are on their way, it may
+    /// not be in force yet.
     pub(super) fn announced(&self) -> ProducerIdAndEpoch {
         self.next.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: 0 })
     }
@@ -96,8 +96,8 @@ impl Transaction {
         self.producer.epoch >= EPOCH_USED_UP
     }
 
-    /// Decides the result of the open transaction. With `renews`, the producer gets the next epoch. If no partition needs a
-    /// marker, the transaction is complete at once.
+    /// Decides the result of the open transaction. With `renews`, the producer gets the next epoch. If no partition
+    /// needs a marker, the transaction is complete at once.
     pub(super) fn prepare(&self, result: Marker, renews: bool, next: Option<i64>, now: Timestamp) -> Self {
         let ended_epoch = self.producer.epoch;
         let epoch = if renews { ended_epoch.saturating_add(1) } else { ended_epoch };

@@ -1,5 +1,5 @@
-//! Requests that wait until a coordinator has confirmed that this partition belongs to their transaction: batches in the data
-//! machine, offsets in the group machine.
+//! Requests that wait until a coordinator has confirmed that this partition belongs to their transaction: batches in
+//! the data machine, offsets in the group machine.
 //!
 //! The requests of a producer's epoch wait in one queue, in the order in which they came. One verification counts for
 //! all of them. A marker rejects the queue of the transaction that it ends, so that an answer which arrives after the
@@ -80,9 +80,9 @@ impl<T> Verifications<T> {
         Some(Effect::Verify(Verify { verification, transactional_id, producer, adds }))
     }
 
-    /// Notes the coordinator's answer. It counts only if the transaction began after the last marker here. Otherwise the
-    /// answer crossed that marker, or it comes from a coordinator that no longer leads. Returns the requests that are
-    /// rejected, and why.
+    /// Notes the coordinator's answer. It counts only if the transaction began after the last marker here. Otherwise
+    /// the answer crossed that marker, or it comes from a coordinator that no longer leads. Returns the requests that
+    /// are rejected, and why.
     pub(crate) fn answer(
         &mut self,
         producer: ProducerIdAndEpoch,

@@ -1,5 +1,5 @@
-//! What the controller knows about the bucket: who owns the cluster's folder, which folders of deleted topics are left, and
-//! where restored partitions begin. The list of a partition's objects is not here, but in its data machine.
+//! What the controller knows about the bucket: who owns the cluster's folder, which folders of deleted topics are left,
+//! and where restored partitions begin. The list of a partition's objects is not here, but in its data machine.
 //!
 //! A cluster that was started from a copy of the disks has the same id, and would write to the same folder. So the
 //! folder has an `owner` object with a token that keeps changing, and the controller stores the cluster's last tokens.
@@ -98,8 +98,8 @@ impl Owner {
     }
 }
 
-/// Returns the change that remembers a topic that is being deleted. Only such a change ever lets a folder be emptied: an
-/// image that lacks a topic may be old (tiering rule 7).
+/// Returns the change that remembers a topic that is being deleted. Only such a change ever lets a folder be emptied:
+/// an image that lacks a topic may be old (tiering rule 7).
 pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> Option<Change> {
     if image.bucket.owner.is_none() || image.bucket.deleted.size() >= MAX_DELETED_TOPICS {
         return None;

@@ -77,7 +77,8 @@ impl Logins {
         true
     }
 
-    /// Returns the ids of the logins that end when a new one starts: those that have expired, and the oldest of a user with too many.
+    /// Returns the ids of the logins that end when a new one starts: those that have expired, and the oldest of a user
+    /// with too many.
     pub fn displaced_by(&self, new: &StoredLogin, now: Timestamp) -> Result<Vec<Vec<u8>>, Rejection> {
         let mut displaced = Vec::new();
         let mut of_user = Vec::new();

@@ -49,8 +49,8 @@ pub struct Renewal {
     pub claimed_until_ms: i64,
 }
 
-/// A step of a renewal. It has only what changes, because the controller's log keeps it. Fields may be added, but never changed or
-/// removed.
+/// A step of a renewal. It has only what changes, because the controller's log keeps it. Fields may be added, but never
+/// changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LoginUpdate {
     /// The id of the login to update.

@@ -2,8 +2,8 @@
 //!
 //! Nothing here talks to a source or parses its address. Nodes do that, and send an [`Edit`].
 //!
-//! Invariant: a mirrored topic is created together with its entry here, so every image that has the topic knows that it is
-//! read-only. It leaves the phase `Promoting` only when all its partitions have ended their mirror.
+//! Invariant: a mirrored topic is created together with its entry here, so every image that has the topic knows that it
+//! is read-only. It leaves the phase `Promoting` only when all its partitions have ended their mirror.
 
 mod access;
 mod differences;

@@ -173,7 +173,8 @@ impl Mirrors {
         }
     }
 
-    /// Returns the change that restores one of [`Self::added_by_source`]. The mirror may have been created before the restore.
+    /// Returns the change that restores one of [`Self::added_by_source`]. The mirror may have been created before the
+    /// restore.
     pub(in crate::controller) fn restore_added(&self, mut change: AddedChange) -> Change {
         if let Some(mirror) = self.iter().find(|mirror| !mirror.is_promoted && source_key(mirror) == change.mirror) {
             change.mirror.clone_from(&mirror.name);

@@ -70,7 +70,8 @@ pub struct MirroredTopic {
     /// The settings that the mirror has set. A local setting with another value is that of an operator.
     #[prost(btree_map = "string, string", tag = "6")]
     pub settings: Settings,
-    /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has reported it.
+    /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has
+    /// reported it.
     #[prost(sint64, repeated, tag = "7")]
     pub ends: Vec<i64>,
 }
@@ -165,9 +166,9 @@ impl MirroredTopic {
         uuid_of(&self.source_id)
     }
 
-    /// Returns where a group continues that is at `offset` in the source. `local` is from the local log start to the high
-    /// watermark, as read before this image: records above the copied end are not those of the source (mirror rule 9).
-    /// Returns `None` while that end is unknown.
+    /// Returns where a group continues that is at `offset` in the source. `local` is from the local log start to the
+    /// high watermark, as read before this image: records above the copied end are not those of the source (mirror rule
+    /// 9). Returns `None` while that end is unknown.
     pub fn copied_offset(&self, partition: i32, offset: i64, local: RangeInclusive<i64>) -> Option<i64> {
         let offset = offset.max(*local.start()).min(*local.end());
         if planted!(CopiedOffsetNotCapped) {
@@ -181,8 +182,8 @@ impl MirroredTopic {
         self.ends.get(usize::try_from(partition).ok()?).copied().filter(|end| *end >= 0)
     }
 
-    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says nothing
-    /// about how far the copy has come.
+    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says
+    /// nothing about how far the copy has come.
     pub fn is_copied(&self) -> bool {
         matches!(self.phase(), Phase::Copying | Phase::Paused)
     }

@@ -1,7 +1,7 @@
 //! What operators do with nodes: add, drain and remove them, and balance replicas over them.
 //!
-//! An operation only stores what is wanted. The controller's leader then sends [`Operation::Continue`] until nothing is left to
-//! do, so an operation survives the loss of any node, and of the client that asked for it.
+//! An operation only stores what is wanted. The controller's leader then sends [`Operation::Continue`] until nothing is
+//! left to do, so an operation survives the loss of any node, and of the client that asked for it.
 
 mod arguments;
 mod errors;
@@ -61,7 +61,8 @@ impl Operation {
         }
     }
 
-    /// Returns whether the controller would change something if it had this image, or why it would reject the operation.
+    /// Returns whether the controller would change something if it had this image, or why it would reject the
+    /// operation.
     pub fn check(&self, image: &Image) -> Result<bool, Rejection> {
         self.changes(image).map(|changes| !changes.is_empty())
     }

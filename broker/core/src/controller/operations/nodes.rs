@@ -39,8 +39,8 @@ impl NodeEntry {
     }
 }
 
-/// Returns the addresses of all nodes. A node's own configuration comes first, because hosts may know each other by different names,
-/// unless it has an address that the cluster has replaced.
+/// Returns the addresses of all nodes. A node's own configuration comes first, because hosts may know each other by
+/// different names, unless it has an address that the cluster has replaced.
 pub fn peer_addresses<'a>(
     listed: impl IntoIterator<Item = &'a NodeEntry>,
     configured: &BTreeMap<i32, String>,
@@ -152,8 +152,8 @@ pub(super) fn find(image: &Image, node_id: i32) -> Result<NodeEntry, Rejection> 
     Ok(entry)
 }
 
-/// Checks that the controller and every partition keep a majority while a node is stopped. `has_caught_up` says whether the replica
-/// of a partition on a node answers and has all records.
+/// Checks that the controller and every partition keep a majority while a node is stopped. `has_caught_up` says whether
+/// the replica of a partition on a node answers and has all records.
 pub fn check_drain(
     image: &Image,
     node_id: i32,

@@ -1,7 +1,7 @@
 //! Plans which replicas move where.
 //!
-//! A balance has these goals, the most important first. A move for one goal never harms a goal before it, so planning ends, and a
-//! second plan for the result is empty.
+//! A balance has these goals, the most important first. A move for one goal never harms a goal before it, so planning
+//! ends, and a second plan for the result is empty.
 //!
 //! 1. No replica is on a node that is being removed.
 //! 2. The replicas of a partition are in different racks.
@@ -59,7 +59,8 @@ pub fn plan_balance(image: &Image, usage: &Usage) -> Vec<Move> {
     planner.moves()
 }
 
-/// Returns the moves that take all replicas off a node, with those that are waiting already, or why that is not possible.
+/// Returns the moves that take all replicas off a node, with those that are waiting already, or why that is not
+/// possible.
 pub fn plan_removal(image: &Image, usage: &Usage, node_id: i32) -> Result<Vec<Move>, Rejection> {
     if nodes::remove(image, node_id)?.is_empty() && image.operations.mode(node_id) != Mode::Leaving {
         return Ok(Vec::new());
@@ -106,7 +107,8 @@ pub(super) fn plan_evacuation(image: &Image, usage: &Usage) -> Vec<Move> {
 enum Goal {
     Racks,
     Bytes,
-    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one later.
+    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one
+    /// later.
     FullestOfTopic,
     Topic,
     /// Like `Replicas`, but only nodes with more replicas than the average give one away.
@@ -332,7 +334,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Returns the best node for a replica that has to leave `from`: by rack, then by bytes, then by numbers of replicas.
+    /// Returns the best node for a replica that has to leave `from`: by rack, then by bytes, then by numbers of
+    /// replicas.
     fn best_receiver(&self, slot: &Slot<'_>, from: usize) -> Option<usize> {
         self.receivers(slot).min_by_key(|to| {
             let node = &self.nodes[*to];

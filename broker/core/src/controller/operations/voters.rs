@@ -31,7 +31,8 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
     if chosen == image.operations.voters { Vec::new() } else { vec![Kind::voters(chosen).into()] }
 }
 
-/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote already.
+/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote
+/// already.
 fn choose(image: &Image) -> BTreeSet<i32> {
     let voters = image.controller_voters();
     let mut candidates = BTreeSet::new();

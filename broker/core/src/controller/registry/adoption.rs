@@ -1,4 +1,5 @@
-//! Brings the schemas of a topic along when it is restored from another registry's cluster. Its records name them by their ids.
+//! Brings the schemas of a topic along when it is restored from another registry's cluster. Its records name them by
+//! their ids.
 
 use std::collections::BTreeSet;
 

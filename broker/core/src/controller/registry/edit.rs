@@ -1,5 +1,5 @@
-//! One change of the registry, and the rules that it has to keep. A node checks them against its image in order to name the
-//! mistake, and the controller checks them again.
+//! One change of the registry, and the rules that it has to keep. A node checks them against its image in order to name
+//! the mistake, and the controller checks them again.
 
 use highwater_protocol::error_code::ErrorCode;
 use prost::{Message, Oneof};
@@ -135,8 +135,8 @@ fn changes(image: &Image, edit: &Edit) -> Result<Vec<Change>, RegistryError> {
 }
 
 impl Registry {
-    /// Returns an edit that holds as long as the subject, the settings above it and the subjects that it references stay as
-    /// they are here. Fails if the controller would not store it.
+    /// Returns an edit that holds as long as the subject, the settings above it and the subjects that it references
+    /// stay as they are here. Fails if the controller would not store it.
     pub fn edit(&self, subject: &SubjectName, action: Action, max_bytes: u64) -> Result<Edit, RegistryError> {
         let mut read = subject.with_parents().to_vec();
         if let Action::Register(new) = &action {
@@ -310,7 +310,8 @@ impl Registry {
         let Some((context, id)) = self.ids_of(guid).next() else { return Ok(()) };
         let Some(stored) = self.schema(context, id) else { return Ok(()) };
 
-        // In another context, the same references have other subjects. So they are compared by the GUIDs of their targets.
+        // In another context, the same references have other subjects. So they are compared by the GUIDs of their
+        // targets.
         let references_by_guid = |definition: &Definition| {
             let mut references = Vec::new();
             for reference in &definition.references {

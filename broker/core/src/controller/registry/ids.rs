@@ -1,5 +1,5 @@
-//! Keeps new ids clear of those that were given out elsewhere: by lost nodes, by the source of a mirror, or by another cluster that
-//! was restored from the same backup.
+//! Keeps new ids clear of those that were given out elsewhere: by lost nodes, by the source of a mirror, or by another
+//! cluster that was restored from the same backup.
 
 use super::name::SubjectName;
 use super::state::Registry;

@@ -1,8 +1,8 @@
 //! The schema registry, as the controller keeps it.
 //!
-//! Nothing here parses a schema, so no parser can stop the controller, and all releases fold alike. A node parses and compares
-//! against its own image, and sends an [`Edit`] that names what it has read. The controller stores the edit if none of that has
-//! changed, and picks id and version.
+//! Nothing here parses a schema, so no parser can stop the controller, and all releases fold alike. A node parses and
+//! compares against its own image, and sends an [`Edit`] that names what it has read. The controller stores the edit if
+//! none of that has changed, and picks id and version.
 //!
 //! Invariant: while a version is stored, so are its schema and all versions that the schema references.
 

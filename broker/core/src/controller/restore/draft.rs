@@ -252,7 +252,8 @@ impl<'a> RestoreDraft<'a> {
             return Err(invalid(&format!("topic {name} has the id {id}, which is in use")));
         }
 
-        // This cluster may have fewer brokers than the topic had replicas. The topic then keeps its old number as the target.
+        // This cluster may have fewer brokers than the topic had replicas. The topic then keeps its old number as the
+        // target.
         let brokers = u32::try_from(self.image.staying_brokers().count()).unwrap_or(u32::MAX);
         let possible_replicas = brokers.min(replicas);
         let target = if possible_replicas < replicas { replicas.max(target_replicas) } else { target_replicas };

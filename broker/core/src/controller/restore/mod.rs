@@ -1,9 +1,11 @@
 //! A restore, as the controller carries it out.
 //!
-//! A node turns a backup into numbered [`Step`]s, each small enough for one command. The image counts them, so any node can
-//! send all of them again after a failure. Whatever a step creates passes the checks of the request that usually creates it.
+//! A node turns a backup into numbered [`Step`]s, each small enough for one command. The image counts them, so any node
+//! can send all of them again after a failure. Whatever a step creates passes the checks of the request that usually
+//! creates it.
 //!
-//! Invariant: from the first step to the last, nobody else creates a topic or a schema, and groups and queues are closed.
+//! Invariant: from the first step to the last, nobody else creates a topic or a schema, and groups and queues are
+//! closed.
 
 mod draft;
 mod steps;

@@ -1,4 +1,5 @@
-//! The steps of a restore. They wait in the bucket until it has ended, so fields may be added, but never changed or removed.
+//! The steps of a restore. They wait in the bucket until it has ended, so fields may be added, but never changed or
+//! removed.
 
 use prost::{Message, Oneof};
 use uuid::Uuid;
@@ -10,7 +11,8 @@ use crate::controller::findings::stored::{KeptFinding, KeptFindings};
 use crate::controller::registry::{AdoptedVersion, Adoption};
 use crate::controller::subscriptions::state::Subscription;
 
-/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
+/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times
+/// longer.
 const STEP_BYTES: usize = 64 * 1024;
 
 /// One step of a restore, which is one request to the controller.
@@ -116,8 +118,8 @@ impl Step {
         Self { run, number: 0, action: Some(StepAction::Begin(begin)) }
     }
 
-    /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns the offset
-    /// that takes the place of an old one in a partition.
+    /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns
+    /// the offset that takes the place of an old one in a partition.
     pub fn after_begin(run: u64, state: SavedState, clamp: impl Fn(Uuid, i32, i64) -> i64) -> Vec<Self> {
         let mut changes: Vec<Change> = Vec::new();
         for change in state.changes {
@@ -162,13 +164,15 @@ impl Step {
         Self::single(StepAction::SkipIds(SkipIds { used, random }))
     }
 
-    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have the plan.
+    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have
+    /// the plan.
     pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
         let topic_id = topic_id.as_bytes().to_vec();
         Self::single(StepAction::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
     }
 
-    /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id` afterwards.
+    /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id`
+    /// afterwards.
     pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
         // The first request has no versions, so that there is one even if there is nothing to add.
         let mut steps = vec![Self::single(StepAction::Schemas(Schemas { versions: Vec::new(), last_id }))];

@@ -227,7 +227,8 @@ impl Acls {
         bytes
     }
 
-    /// Returns the rules that a filter finds, in order. Reads all patterns only if it names neither resource nor principal.
+    /// Returns the rules that a filter finds, in order. Reads all patterns only if it names neither resource nor
+    /// principal.
     pub fn find<'a>(&'a self, filter: &'a AclFilter) -> impl Iterator<Item = Acl> + 'a {
         let mut patterns: Vec<Pattern<'_>> = match (&filter.resource_name, &filter.principal) {
             (Some(name), _) => self.by_type.keys().flat_map(|kind| self.of_name(*kind, name)).collect(),
@@ -373,7 +374,8 @@ fn set_rule(names: &mut RedBlackTreeMapSync<String, Entries>, acl: &Acl, is_adde
     })
 }
 
-/// Changes the collection under a key, and removes it unless `change` says that it has elements. Returns whether the map has any.
+/// Changes the collection under a key, and removes it unless `change` says that it has elements. Returns whether the
+/// map has any.
 fn update<K: Ord + Clone, V: Clone + Default>(
     map: &mut RedBlackTreeMapSync<K, V>,
     key: &K,
@@ -402,8 +404,8 @@ pub(super) fn invalid<T>(message: &str) -> Result<T, Rejection> {
     Err(Rejection::new(ErrorCode::InvalidRequest, message.to_owned()))
 }
 
-/// Reads the filter of a request: the numbers of resource type, pattern type, operation and permission, and the names of
-/// resource, principal and host.
+/// Reads the filter of a request: the numbers of resource type, pattern type, operation and permission, and the names
+/// of resource, principal and host.
 pub fn parse_filter(numbers: [i8; 4], names: [Option<&String>; 3]) -> Result<AclFilter, Rejection> {
     const ANY: i8 = 1;
     fn part<T>(number: i8, parsed: Option<T>, what: &str) -> Result<Option<T>, Rejection> {

@@ -32,8 +32,9 @@ impl CredentialEdit {
     }
 }
 
-/// Changes credentials. As in Kafka there is one result for each user, and a user who is named twice gets an error. But a removal may
-/// be followed by a new credential for the same mechanism: live connections end, and the user exists all the time.
+/// Changes credentials. As in Kafka there is one result for each user, and a user who is named twice gets an error. But
+/// a removal may be followed by a new credential for the same mechanism: live connections end, and the user exists all
+/// the time.
 pub(in crate::controller) fn alter(
     image: &Image,
     edits: &[CredentialEdit],

@@ -1,4 +1,5 @@
-//! The users' credentials: what a broker needs to check a password by SCRAM (RFC 5802), and from which nobody can log in.
+//! The users' credentials: what a broker needs to check a password by SCRAM (RFC 5802), and from which nobody can log
+//! in.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::fmt;

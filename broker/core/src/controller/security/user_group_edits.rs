@@ -25,7 +25,8 @@ pub(in crate::controller) fn alter(
     }
 }
 
-/// Checks the members of a request, a mirror or a backup. Makes all changes or none, because one group may deny what another allows.
+/// Checks the members of a request, a mirror or a backup. Makes all changes or none, because one group may deny what
+/// another allows.
 pub(in crate::controller) fn changes(
     image: &Image,
     members: Vec<MemberChange>,

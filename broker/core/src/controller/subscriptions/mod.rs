@@ -1,8 +1,8 @@
 //! Push subscriptions, as the controller keeps them.
 //!
 //! The node that a client asks makes the next revision of a subscription, because only it can check rights, resolve the
-//! start and draw a secret. The controller stores that revision if it follows the one that it has. So what was checked is
-//! what is stored, and a repeated request changes nothing.
+//! start and draw a secret. The controller stores that revision if it follows the one that it has. So what was checked
+//! is what is stored, and a repeated request changes nothing.
 
 mod backup;
 mod edit;

@@ -1,4 +1,5 @@
-//! What happens to subscriptions when their owner is deleted. Its ACLs stay, so they alone would let the delivery go on.
+//! What happens to subscriptions when their owner is deleted. Its ACLs stay, so they alone would let the delivery go
+//! on.
 
 use highwater_protocol::error_code::ErrorCode;
 

@@ -64,7 +64,8 @@ pub(in crate::controller) struct DeletedSubscription {
     pub(in crate::controller) id: Vec<u8>,
 }
 
-/// Whether the owner of a subscription was deleted. A missing password does not say so: the user may have a certificate or a token.
+/// Whether the owner of a subscription was deleted. A missing password does not say so: the user may have a certificate
+/// or a token.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum OwnerState {
     /// The user became the owner before `highwater.version` 15.

@@ -1,10 +1,10 @@
 //! A partition that is copied from another cluster, with the same offsets.
 //!
-//! Its leader fetches from the source, and a [`Position`] turns each answer into requests to the machine. The image says whether
-//! a topic is mirrored, but only the log says that a partition no longer is.
+//! Its leader fetches from the source, and a [`Position`] turns each answer into requests to the machine. The image
+//! says whether a topic is mirrored, but only the log says that a partition no longer is.
 //!
-//! Invariant: no client writes before the command that ends the mirror, and nothing is copied after it. No transaction is open
-//! in between, because aborted records are not copied.
+//! Invariant: no client writes before the command that ends the mirror, and nothing is copied after it. No transaction
+//! is open in between, because aborted records are not copied.
 
 mod batches;
 mod position;
@@ -56,8 +56,8 @@ impl DataMachine {
         self.mirror.as_ref().is_some_and(|mirror| mirror.end.is_none())
     }
 
-    /// Whether only a mirror may write. Before its first entry, only the image knows that. After its last entry, an old image
-    /// does not count (mirror rule 7).
+    /// Whether only a mirror may write. Before its first entry, only the image knows that. After its last entry, an old
+    /// image does not count (mirror rule 7).
     pub(super) fn is_mirrored(&self, config: &TopicConfig) -> bool {
         if planted!(MirrorFollowsImage) {
             return config.mirror.is_some();
@@ -85,7 +85,8 @@ impl DataMachine {
         Ok(())
     }
 
-    /// Checks that the log has the source's epoch of a batch. The command with it may have been rejected (mirror rule 5).
+    /// Checks that the log has the source's epoch of a batch. The command with it may have been rejected (mirror rule
+    /// 5).
     pub(super) fn check_source_epoch(&self, header: &BatchHeader) -> Result<(), String> {
         match &self.mirror {
             Some(mirror) if mirror.progress.source_epoch == header.leader_epoch => Ok(()),

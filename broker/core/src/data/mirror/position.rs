@@ -26,8 +26,8 @@ const MIN_NOTE_PAUSE_MS: i64 = 60_000;
 /// Maximum time between two commands that only record that a compacted partition is caught up.
 const MAX_NOTE_PAUSE_MS: i64 = 600_000;
 
-/// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them has
-/// failed, ask the machine for a new position.
+/// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them
+/// has failed, ask the machine for a new position.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Position {
     /// The next offset to fetch. After a promotion, it stays the end of what was copied.
@@ -159,7 +159,8 @@ impl Position {
         Err(Stop::new(StopReason::Diverged, format!("{difference}, and was copied up to offset {next}")))
     }
 
-    /// Returns an offset at which the source still has the last batch with records, unless that was deleted on either side.
+    /// Returns an offset at which the source still has the last batch with records, unless that was deleted on either
+    /// side.
     pub fn last_batch_offset(&self, source_start: Offset) -> Option<Offset> {
         let LastBatch { base_offset, count, .. } = self.last_batch?;
         let offset = Offset(base_offset).max(self.log_start).max(source_start);

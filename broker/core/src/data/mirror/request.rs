@@ -11,7 +11,8 @@ pub enum MirrorRequest {
     /// Append a batch of the source at the offset that it has there, which must be the next one. Its producer is not
     /// remembered, and it opens no transaction.
     Copy(BytesMut),
-    /// Return how far the partition is mirrored, once that is committed and a majority has confirmed that this replica leads.
+    /// Return how far the partition is mirrored, once that is committed and a majority has confirmed that this replica
+    /// leads.
     Position,
     /// Store what a mirror knows of its source, if this offset is the next one.
     Progress(Offset, Progress),

@@ -300,7 +300,8 @@ impl RunningQueue {
         {
             step.reply(token, reply);
         }
-        // Dead letters are written only after the coordinator has stored that their records were given up (queue rule 10).
+        // Dead letters are written only after the coordinator has stored that their records were given up (queue rule
+        // 10).
         if state.window.has_dead() {
             step.effect(Effect::WriteDeadLetters(Arc::clone(&self.id), state.origin));
         }

@@ -250,7 +250,7 @@ impl Checked {
             Attempt::NeedsMoreWork(checked) => checked,
         };
 
-        // This batch may take seconds. All such batches count as one caller, so they leave half of the threads to others.
+        // This may take seconds. All such batches count as one caller, so they leave half of the threads to others.
         let huge_batches = Party::new("", "huge batches", ());
         let attempt = self.attempt_on_heavy_thread(shell, options, huge_batches, WorkLimit::Unlimited).await?;
         let Attempt::Done(prepared) = attempt else { unreachable!("no batch needs more than unlimited work") };
