@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Each queue may always have this many, so that the others cannot stop it.
+/// Number of delayed records that each queue may have even without free memory, so that other queues cannot block it.
 const LEAST_RECORDS: usize = 100;
 
-/// A node's room for delayed records. Clones share it.
+/// Whether a node has memory for more delayed records. Clones share the flag.
 #[derive(Clone, Default)]
 pub struct DelayedBudget {
     is_used_up: Arc<AtomicBool>,
@@ -19,7 +19,7 @@ impl DelayedBudget {
     }
 
     /// Whether a queue with this many delayed records may get more.
-    pub(crate) fn has_room(&self, of_queue: usize) -> bool {
+    pub(crate) fn allows_more(&self, of_queue: usize) -> bool {
         of_queue < LEAST_RECORDS || !self.is_used_up.load(Ordering::Relaxed)
     }
 }

@@ -1,8 +1,8 @@
 //! AlterConfigs and IncrementalAlterConfigs, for topics, brokers, groups and client metrics.
 //!
-//! If several things are wrong, the error is the same as Kafka's. The order of the checks is: a duplicate resource or key,
-//! a null value, an unknown resource type; then the operation, each value, and all settings together; and last whether the
-//! resource exists.
+//! If several things are wrong, the error is the same as Kafka's. The order of the checks is: a duplicate resource or
+//! key, a null value, an unknown resource type; then the operation, each value, and all settings together; and last
+//! whether the resource exists.
 
 use highwater_protocol::capacity::check_length;
 use highwater_protocol::error_code::ErrorCode;
@@ -13,11 +13,12 @@ use highwater_protocol::message::{
 };
 
 use super::change::Change;
+use super::errors::error_fields;
 use super::image::{Image, NO_NODE, ResourceType};
-use super::room::Room;
+use super::item_budget::ItemBudget;
 use super::subscriptions::LETTER_OWNER;
 use super::topics::{check_topic_name, duplicates};
-use super::{error_fields, prefix_limits, tiering};
+use super::{prefix_limits, tiering};
 use crate::config::declared::group::LETTER_TOPIC;
 use crate::config::declared::share_coordinator::LETTER_TOPIC_PREFIX;
 use crate::config::declared::topic::{CLEANUP_POLICY, DELIVERY_DELAY_ENABLE};
@@ -64,21 +65,21 @@ enum Unnamed {
     Removed,
 }
 
-/// The room for resources that exist only because they have settings.
-struct Rooms {
-    groups: Room,
-    subscriptions: Room,
+/// The limits on resources that exist only because they have settings, and on the memory of long values.
+struct SettingBudgets {
+    groups: ItemBudget,
+    subscriptions: ItemBudget,
     /// The memory that long values may still take.
     free_bytes: usize,
 }
 
-impl Rooms {
+impl SettingBudgets {
     fn of(image: &Image) -> Self {
         let groups = image.configured_count(ResourceType::Group);
         let subscriptions = image.configured_count(ResourceType::ClientMetrics);
         Self {
-            groups: Room::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
-            subscriptions: Room::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
+            groups: ItemBudget::new(groups, MAX_CONFIGURED_GROUPS, "groups with settings"),
+            subscriptions: ItemBudget::new(subscriptions, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
             free_bytes: usize::MAX,
         }
     }
@@ -104,7 +105,8 @@ impl Rooms {
         Ok(())
     }
 
-    /// Checks the settings that a resource gets in addition to those that it has `now`.
+    /// Checks the settings that a resource gets in addition to those that it has `now`, and counts a new resource
+    /// against its limit.
     fn take(&mut self, kind: ResourceType, resource: &str, now: &Settings, after: &Settings) -> Result<(), Rejection> {
         let added: Vec<&String> = after.keys().filter(|name| !now.contains_key(*name)).collect();
         if added.is_empty() {
@@ -143,7 +145,7 @@ pub(super) fn alter(
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(free_bytes);
+    let mut budgets = SettingBudgets::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {
@@ -152,7 +154,7 @@ pub(super) fn alter(
         let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
 
         let is_repeated = repeated.contains(&(update.kind, update.resource));
-        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Removed);
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut budgets, Unnamed::Removed);
 
         let mut response = AlterConfigsResourceResponse {
             resource_type: resource.resource_type,
@@ -176,7 +178,7 @@ pub(super) fn incremental_alter(
         duplicates(request.resources.iter().map(|resource| (resource.resource_type, resource.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
-    let mut rooms = Rooms::of(image).within_memory(free_bytes);
+    let mut budgets = SettingBudgets::of(image).within_memory(free_bytes);
     for resource in &request.resources {
         let mut operations = Vec::new();
         for config in &resource.configs {
@@ -186,7 +188,7 @@ pub(super) fn incremental_alter(
         let update = ResourceUpdate { kind: resource.resource_type, resource: &resource.resource_name, operations };
 
         let is_repeated = repeated.contains(&(update.kind, update.resource));
-        let verdict = config_changes(image, fixed, &update, is_repeated, &mut rooms, Unnamed::Kept);
+        let verdict = config_changes(image, fixed, &update, is_repeated, &mut budgets, Unnamed::Kept);
 
         let mut response = IncrementalResponse {
             resource_type: resource.resource_type,
@@ -210,7 +212,7 @@ pub(super) fn set(
 ) -> Result<Vec<Change>, Rejection> {
     let operations = vec![ConfigOperation { name, operation: SET, value: Some(value) }];
     let update = ResourceUpdate { kind: kind.number(), resource, operations };
-    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Kept)
+    config_changes(image, fixed, &update, false, &mut SettingBudgets::of(image), Unnamed::Kept)
 }
 
 /// Returns the changes that give a topic these settings, and no others.
@@ -223,7 +225,7 @@ pub(super) fn replace_of_topic(
     let operations = settings.iter().map(|(name, value)| ConfigOperation { name, operation: SET, value: Some(value) });
     let update =
         ResourceUpdate { kind: ResourceType::Topic.number(), resource: topic, operations: operations.collect() };
-    config_changes(image, fixed, &update, false, &mut Rooms::of(image), Unnamed::Removed)
+    config_changes(image, fixed, &update, false, &mut SettingBudgets::of(image), Unnamed::Removed)
 }
 
 fn collect_changes(
@@ -247,7 +249,7 @@ fn config_changes(
     fixed: &Settings,
     update: &ResourceUpdate<'_>,
     is_repeated: bool,
-    rooms: &mut Rooms,
+    budgets: &mut SettingBudgets,
     unnamed: Unnamed,
 ) -> Result<Vec<Change>, Rejection> {
     let kind = check_update(update, is_repeated)?;
@@ -281,8 +283,8 @@ fn config_changes(
         }
     }
     check_existence(image, kind, update.resource)?;
-    rooms.take_value_bytes(now, &after)?;
-    rooms.take(kind, update.resource, now, &after)?;
+    budgets.take_value_bytes(now, &after)?;
+    budgets.take(kind, update.resource, now, &after)?;
 
     let mut changes = Vec::new();
     for name in now.keys() {
@@ -302,7 +304,7 @@ fn invalid_request(message: String) -> Rejection {
     Rejection::new(ErrorCode::InvalidRequest, message)
 }
 
-/// Checks what needs no image, and returns the type of the resource.
+/// Checks the parts of an update that do not depend on the image, and returns the type of the resource.
 fn check_update(update: &ResourceUpdate<'_>, is_repeated: bool) -> Result<ResourceType, Rejection> {
     if is_repeated {
         return Err(invalid_request("Each resource must appear at most once.".to_owned()));
@@ -394,8 +396,8 @@ fn checked_value(
 /// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
 /// remove a delayed one.
 ///
-/// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a topic
-/// with delayed delivery, whatever its policy.
+/// This only tells the user of the conflict. The records are protected by `TopicConfig::compacts`, which is false for a
+/// topic with delayed delivery, whatever its policy.
 pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
     if !DELIVERY_DELAY_ENABLE.get(topic) {
         return Ok(());

@@ -1,16 +1,34 @@
-//! The controller machine: topics, settings, brokers, producer ids, feature levels and schemas.
+//! The controller machine: topics, settings, brokers, users, schemas and all else that the whole cluster agrees on.
 //!
-//! Its state is the [`Image`], which every broker reads. A request writes at most one command with all its changes, so they
-//! take effect together. [`requests`] lists what the controller can be asked.
+//! Every node needs this state for almost every request, and cannot ask another node each time. So the controller is a
+//! Raft group that all nodes follow, and its state is an immutable [`Image`] that each of them reads locally. The
+//! leader decides a request from its image, and appends one command with all resulting changes. Every node folds that
+//! command into its next image. [`requests`] lists what the controller can be asked.
+//!
+//! Each layer imports only those above it in this table, and no files import each other.
+//! `tests/machines/controller_layers.rs` checks both. A subject with a folder has files in several layers.
+//!
+//! | layer | files | content |
+//! |---|---|---|
+//! | base | `errors.rs`, `tracked_map.rs`, `topics.rs` and other helpers | nothing that knows the state |
+//! | stored | `change.rs`, `*/stored.rs` | the messages in the log and in snapshots |
+//! | image | `image.rs`, `partition.rs`, `broker.rs`, `*/state.rs` | the state, how it is folded, and lookups |
+//! | decisions | most other files | functions from an image and a request to changes and a reply |
+//! | requests | `requests.rs`, `reply.rs`, `decide.rs`, `forward`, this file | the commands and their dispatch |
+//!
+//! Invariant: only folding changes the image, and the changes of one request take effect together or not at all.
 
 pub mod backup;
+mod broker;
 pub mod bucket;
 mod change;
 mod configs;
 mod create_partitions;
 mod creation;
 mod decide;
+mod deciding;
 mod deletion;
+mod errors;
 pub mod features;
 mod fencing;
 pub mod findings;
@@ -18,6 +36,8 @@ pub mod footprint;
 pub mod forward;
 pub mod holdings;
 pub mod image;
+mod item_budget;
+mod limits;
 pub mod logins;
 mod membership_reported;
 pub mod mirrors;
@@ -25,6 +45,7 @@ mod missing_replicas;
 mod moving;
 pub mod operations;
 mod page_cache_loss;
+mod partition;
 mod placement;
 pub mod prefix_limits;
 pub mod reassignment;
@@ -34,17 +55,20 @@ pub mod registry;
 mod replace_replica;
 mod reply;
 pub mod requests;
+mod resource_type;
 pub mod restore;
-mod room;
 pub mod security;
 pub mod subscriptions;
 pub mod summary;
+mod supported;
 mod tiering;
+mod topic_config;
 mod topic_summary;
 pub mod topics;
 mod tracked_map;
 mod unregistration;
 pub mod uptime;
+mod uuids;
 mod working_memory;
 
 use std::sync::Arc;
@@ -55,26 +79,21 @@ use prost::Message;
 
 pub use self::change::has_secrets;
 use self::change::{Command, Snapshot};
-use self::decide::Deciding;
+use self::deciding::Deciding;
 use self::image::{Image, ImagePosition};
+pub use self::limits::PRODUCER_ID_BLOCK;
 pub use self::placement::{AvoidedNodes, FreeMemory};
-pub use self::reply::{Fenced, Registered, Reply};
+pub use self::registration::Registered;
+pub use self::reply::{Fenced, Reply};
 pub use self::requests::Request;
-use crate::rejection::Rejection;
 
-/// Number of producer ids that a broker gets at a time, as in Kafka.
-pub const PRODUCER_ID_BLOCK: i64 = 1000;
-
-/// Length limit of an error message. It may contain text from a client, which can be as long as a string of the protocol.
-const MESSAGE_BYTES: usize = 1024;
-
-/// The machine. `controller_machine.rs` implements the trait of all machines for it.
+/// The state machine of the controller. `controller_machine.rs` implements the `Machine` trait for it.
 #[derive(Default)]
 pub struct ControllerMachine {
     image: Arc<Image>,
-    /// Only the leader uses this, and it is not saved.
+    /// The nodes that new replicas avoid. Only the leader uses this, and it is not saved.
     avoided: AvoidedNodes,
-    /// This is not saved either.
+    /// The free memory of the nodes. Only the leader uses this, and it is not saved.
     free_memory: FreeMemory,
 }
 
@@ -84,12 +103,14 @@ impl ControllerMachine {
         self.avoided = nodes;
     }
 
-    /// Sets the free memory of the nodes, which limits what clients create. Restores and mirrors have to be complete.
+    /// Sets the free memory of the nodes, which limits what clients create. It does not limit restores and mirrors,
+    /// because their copies have to be complete.
     pub fn set_free_memory(&mut self, free_memory: FreeMemory) {
         self.free_memory = free_memory;
     }
 
-    /// Decides a request. Returns the command with its changes, if it has any, and the reply. Logins expire by `earliest`.
+    /// Decides a request. Returns the command with its changes, if it has any, and the reply. Logins expire by
+    /// `earliest`.
     pub(crate) fn command_for(&self, request: Request, wall: Timestamp, earliest: Timestamp) -> (Option<Bytes>, Reply) {
         let at =
             Deciding { image: &self.image, avoided: &self.avoided, free_memory: &self.free_memory, wall, earliest };
@@ -131,18 +152,4 @@ impl ControllerMachine {
         }
         Ok(Self { image: Arc::new(image), ..Self::default() })
     }
-}
-
-/// Returns the reply to a rejected request, with the message cut to its length limit.
-fn rejected<T>(rejection: Rejection) -> Result<T, Rejection> {
-    let code = rejection.code;
-    let (_, message) = error_fields(rejection);
-    Err(Rejection::new(code, message.unwrap_or_default()))
-}
-
-/// Returns the error code and message of a response, with the message cut to its length limit.
-fn error_fields(Rejection { code, mut message }: Rejection) -> (i16, Option<String>) {
-    message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
-    message.shrink_to_fit();
-    (code.number(), Some(message))
 }

@@ -14,7 +14,7 @@ use highwater_protocol::error_code::ErrorCode;
 
 use super::change::PartitionChange;
 use super::image::{Image, Partition, ReplicaId};
-use super::operations::Mode;
+use super::operations::stored::Mode;
 use super::prefix_limits::PartitionCounts;
 use super::topic_summary::ReplicaCounts;
 use crate::rejection::Rejection;
@@ -22,7 +22,8 @@ use crate::rejection::Rejection;
 /// Limit of new partitions per request.
 pub(super) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
 
-/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have it.
+/// The nodes that get new replicas only if there are too few others. Heartbeats tell this, so the image does not have
+/// it.
 #[derive(Default)]
 pub struct AvoidedNodes {
     /// Nodes that have announced their stop, or send no heartbeats. They are fenced only after several seconds.
@@ -31,7 +32,7 @@ pub struct AvoidedNodes {
     pub full: Vec<i32>,
 }
 
-/// What the heartbeats of the nodes say about their memory. Nodes that have not reported any do not limit the cluster.
+/// The free memory that the nodes report in their heartbeats. A node that has not reported any imposes no limit.
 #[derive(Default)]
 pub struct FreeMemory {
     /// The free memory of the fullest node.
@@ -59,10 +60,10 @@ impl FreeMemory {
 
 /// Chooses brokers for one partition after another, and counts what they get.
 ///
-/// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
-/// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or memory, and
-/// before that a drained one. A broker that is being removed gets none.
+/// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas
+/// of a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few
+/// others, and is never the preferred leader. Just before it comes an absent one, before that one with a full disk or
+/// memory, and before that a drained one. A broker that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -141,13 +142,13 @@ impl<'a> Placement<'a> {
         self
     }
 
-    /// Lifts the limit of one request, for a topic that has grown by several.
+    /// Lifts the limit of partitions per request, for a copy of a topic that may have grown over several requests.
     pub(super) fn for_any_number_of_partitions(mut self) -> Self {
         self.capacity.partitions = usize::MAX;
         self
     }
 
-    /// Starts with the next topic, which has these partitions.
+    /// Resets the counts for the topic that is placed next, which already has these partitions.
     pub(super) fn start_topic(&mut self, partitions: &[Partition]) {
         for broker in &mut self.brokers {
             broker.of_topic = ReplicaCounts::default();
@@ -326,7 +327,8 @@ pub(super) fn check_nodes(image: &Image, nodes: &[i32]) -> Result<(), Rejection>
     }
 }
 
-/// Checks an assignment by a client for a new partition. The topic's other partitions have `replication_factor` replicas.
+/// Checks an assignment by a client for a new partition. The topic's other partitions have `replication_factor`
+/// replicas.
 pub(super) fn check_new_partition(
     image: &Image,
     nodes: &[i32],

@@ -1,26 +1,27 @@
 //! Recovery of partitions and clusters that have lost their majority for good: an operator chooses a replica, which
 //! continues as the only voter with the log that it has.
 //!
-//! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that comes
-//! back later starts empty and copies the log of the chosen one. If no replica is left, the partition starts again: from its
-//! backup, or empty.
+//! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that
+//! comes back later starts empty and copies the log of the chosen one. If no replica is left, the partition starts
+//! again: from its backup, or empty.
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
-use super::bucket::Beginning;
-use super::change::{Change, Command, Kind};
+use super::bucket::stored::Beginning;
+use super::change::{Change, Command, Kind, PartitionChange};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
+use super::limits::PRODUCER_ID_BLOCK;
 use super::placement::initial_partition;
 use crate::rejection::Rejection;
 
-/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
-/// one knowing.
+/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the
+/// chosen one knowing.
 const SKIPPED_IDS: u32 = 1_000_000;
-/// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and clients ignore a
-/// leader whose epoch is below one that they have seen.
+/// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and
+/// clients ignore a leader whose epoch is below one that they have seen.
 const SKIPPED_TERMS: u64 = 1_000_000;
 
 /// Notes that an operator has chosen a replica. It reports the end of its log next.
@@ -76,7 +77,8 @@ pub(super) fn begin_again(
     Ok(changes)
 }
 
-/// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.
+/// Returns the partition with a replica marked as the operator's choice. A replica that is still joining may be chosen
+/// too, because it can have the log of an earlier data directory of its node.
 fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Partition, Rejection> {
     let partition = if topic_id.is_nil() { None } else { image.partition(topic_id, index) };
     let Some(partition) = partition else {
@@ -97,12 +99,12 @@ impl Image {
         ReplicaId::new(node_id, self.next_replica.saturating_add(SKIPPED_IDS))
     }
 
-    /// Returns the command that makes a replica the only voter of the controller's Raft group, and skips ids that may be in
-    /// use.
+    /// Returns the command that makes a replica the only voter of the controller's Raft group, and skips ids that may
+    /// be in use.
     pub fn recovery_command(&self, alone: ReplicaId, random: u64) -> Vec<u8> {
         let founders = self.controllers.as_ref().map(|group| group.founders.clone()).unwrap_or_default();
-        let group = super::change::PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
-        let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(super::PRODUCER_ID_BLOCK);
+        let group = PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
+        let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(PRODUCER_ID_BLOCK);
         let mut changes = vec![
             Kind::Controllers(group).into(),
             Kind::NextReplica(alone.number()).into(),

@@ -16,7 +16,7 @@ impl Image {
         REMOTE_STORAGE_ENABLE.get(self.settings(ResourceType::Topic, topic))
     }
 
-    /// Returns the names of all such topics.
+    /// Returns the names of all topics with `remote.storage.enable=true`.
     pub fn tiered_topics(&self) -> impl Iterator<Item = &str> {
         self.configured_resources(ResourceType::Topic).filter(|name| self.is_tiered(name))
     }
@@ -43,7 +43,8 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
         ));
     }
     let config = image.config_with(after, NO_NODE, fixed);
-    // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
+    // A node may have started with that default since. It does not apply to the topic, and must not block other
+    // changes.
     if config.cleanup_policy.compact && (!was_tiered || CLEANUP_POLICY.is_set(after)) {
         return invalid(format!(
             "a compacted topic cannot be tiered: {REMOTE_STORAGE_ENABLE}=true needs cleanup.policy=delete. Backups \

@@ -1,4 +1,12 @@
-//! A sorted map that is copied in constant time, and compared with an earlier copy in the time of what has changed since.
+//! A sorted map that is copied in constant time, and compared with an earlier copy in the time of what has changed
+//! since.
+//!
+//! Nodes compare each new image with the last one, to find the topics and settings that they have to act on. Reading
+//! both maps would make every entry cost as much as the whole cluster. So the map also keeps a persistent list of its
+//! changed keys, which copies share. If the earlier copy's list is a tail of this one's, the keys before that tail are
+//! all that can differ. Otherwise the comparison reads both maps.
+//!
+//! Invariant: every change of an entry adds its key to the list.
 
 use std::borrow::Borrow;
 use std::collections::BTreeSet;
@@ -13,8 +21,8 @@ const REMEMBERED_CHANGES: usize = 1024;
 #[derive(Clone)]
 pub(super) struct TrackedMap<K: Ord, V> {
     entries: RedBlackTreeMapSync<K, V>,
-    /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element shows where
-    /// a later copy went on. The list starts again once reading all entries costs no more than reading it.
+    /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element
+    /// shows where a later copy went on. The list starts again once reading all entries costs no more than reading it.
     changes: ListSync<K>,
 }
 
@@ -53,7 +61,8 @@ impl<K: Ord + Clone, V: Clone + PartialEq> TrackedMap<K, V> {
         }
     }
 
-    /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of this one.
+    /// Returns the keys whose values differ in another map, sorted. Reads all entries unless that is a recent copy of
+    /// this one.
     pub(super) fn changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a K> {
         let touched = match self.touched_since(before) {
             Some(keys) => keys,
@@ -86,7 +95,7 @@ impl<K: Ord, V> Default for TrackedMap<K, V> {
     }
 }
 
-/// Only the entries count, not how they came about.
+/// Compares the entries, and ignores the lists of changes.
 impl<K: Ord, V: PartialEq> PartialEq for TrackedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         self.entries == other.entries

@@ -1,4 +1,12 @@
 //! Decides whether a batch is accepted, and at which offset.
+//!
+//! A producer repeats a batch whenever it misses the answer, and reacts to each error code in its own way. So the order
+//! of the checks matters. A retry of a batch in the log is recognized before the checks that a newer setting could
+//! fail. After a temporary rejection, the producer's later batches get a retriable error, and not one for a sequence
+//! gap.
+//!
+//! Invariant: a batch is not appended twice while its producer is remembered, and an acknowledgement of a retry waits
+//! for the entry of the original (safety rule 8).
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
@@ -7,7 +15,7 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, 
 
 use super::limits::{CROWDED_EXPIRATION_MS, MAX_PRODUCERS};
 use super::producers::SequenceCheck;
-use super::{Acks, BadRecord, BatchTransaction, DataMachine, RETRY_WINDOW_MS, Reply};
+use super::{Acks, BatchTransaction, DataMachine, Objection, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::memory::MemoryRoom;
 use crate::producer::ProducerIdAndEpoch;
@@ -20,7 +28,7 @@ pub(super) struct ProducedBatch {
     pub(super) header: BatchHeader,
     pub(super) acks: Acks,
     pub(super) bad_timestamps: Vec<i32>,
-    pub(super) bad_schema: Option<Box<BadRecord>>,
+    pub(super) bad_schema: Option<Box<Objection>>,
     pub(super) has_dead_letters: bool,
     pub(super) transaction: Option<BatchTransaction>,
 }
@@ -102,9 +110,9 @@ impl DataMachine {
 
         let verdict = self.check_sequence(header, transaction.as_ref());
         if let SequenceCheck::Duplicate(original) = verdict {
-            // This comes before the checks of size and timestamps: a batch that is already in the log must not be rejected
-            // for newer settings. Kafka returns the original's timestamp even if the producer set it, so clients expect
-            // that.
+            // This comes before the checks of size and timestamps: a batch that is already in the log must not be
+            // rejected for newer settings. Kafka returns the original's timestamp even if the producer set it, so
+            // clients expect that.
             let reply = Reply::Appended {
                 base_offset: original.base_offset,
                 log_append_time: original.timestamp,
@@ -133,11 +141,12 @@ impl DataMachine {
             let message = format!("the timestamp of record {first} is outside the topic's limits");
             return reject(at_once, Rejection::new(ErrorCode::InvalidTimestamp, message), bad_timestamps);
         }
-        if let Some(BadRecord { code, message, position }) = bad_schema.map(|bad| *bad) {
-            if code == ErrorCode::NotEnoughReplicas {
+        if let Some(cause) = bad_schema {
+            if cause.is_temporary() {
                 self.rejected_at = Some(at.now);
             }
-            return reject(at_once, Rejection::new(code, message), position.into_iter().collect());
+            let (rejection, position) = cause.into_rejection();
+            return reject(at_once, rejection, position.into_iter().collect());
         }
 
         // Removing another producer now would let a retry of that one be written twice, so the new one has to wait.
@@ -147,7 +156,7 @@ impl DataMachine {
         }
         if header.is_idempotent()
             && self.producers.is_crowded()
-            && !self.producers.has_room_for(header.producer_id, MAX_PRODUCERS)
+            && !self.producers.has_capacity_for(header.producer_id, MAX_PRODUCERS)
         {
             self.rejected_at = Some(at.now);
             self.producer_rejected_at = Some(at.now);
@@ -191,8 +200,8 @@ impl DataMachine {
     }
 
     /// Whether batches before this one may have been rejected temporarily, by this leader or by the previous one. The
-    /// producer then has to send them again first. If the answer reported a sequence gap instead, librdkafka would start a new epoch and
-    /// write unacknowledged records of other partitions a second time.
+    /// producer then has to send them again first. If the answer reported a sequence gap instead, librdkafka would
+    /// start a new epoch and write unacknowledged records of other partitions a second time.
     fn expects_earlier_batch(&self, at: &LeaderContext<'_>, header: &BatchHeader) -> bool {
         self.rejected_at.is_some_and(|rejected_at| {
             at.now < rejected_at.after_ms(RETRY_WINDOW_MS)
@@ -283,7 +292,8 @@ fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
     Rejection::new(ErrorCode::LeaderNotAvailable, message)
 }
 
-/// Clients retry after this code, and know that the batch was not written.
+/// Returns the rejection of a new producer in a full partition. Clients retry after its code, and know that the batch
+/// was not written.
 fn too_many_producers(limit: usize) -> Rejection {
     let idle_seconds = CROWDED_EXPIRATION_MS / 1000;
     let message = format!(

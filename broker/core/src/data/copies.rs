@@ -11,7 +11,7 @@ pub struct Copies {
     pub ready: Vec<BytesMut>,
     /// The offset after the ready ones.
     next: Offset,
-    /// The batch that begins there, if it is known.
+    /// The batch that begins at `next`. It is held back, because it may still be extended over a gap.
     held: Option<BytesMut>,
 }
 
@@ -27,7 +27,8 @@ impl Copies {
         self.held = Some(batch);
     }
 
-    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after compaction.
+    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after
+    /// compaction.
     pub(super) fn fill_to(&mut self, end: Offset) {
         if let Some(batch) = self.held.take() {
             self.append(batch);

@@ -1,7 +1,11 @@
-//! The windows of idempotent producers: for each producer id, its epoch and its last five batches, which is as many as a
-//! client may have in flight.
+//! The windows of idempotent producers: for each producer id, its epoch and its last five batches, which is as many as
+//! a client may have in flight.
 //!
 //! This is replicated state, except for the times at which the producers were last active.
+//!
+//! A producer numbers its records, and repeats a batch whose answer it has missed. The leader compares each batch with
+//! the window, and so finds a retry with its original offset, or a gap. Every replica folds the windows from the
+//! headers in the log, so a new leader recognizes the same retries.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,11 +18,11 @@ use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
 const WINDOW: usize = 5;
-/// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it is
-/// ahead.
+/// How far back a sequence number counts as old. Sequence numbers wrap around to 0, so a greater distance means that it
+/// is ahead.
 const MAX_BEFORE_WINDOW: i32 = i32::MAX / 2;
 
-/// How long a producer stays at least after its last transaction.
+/// The minimum time for which a producer is remembered after its last transaction.
 const KEPT_AFTER_MARKER_MS: u64 = 3_600_000;
 
 /// A producer, as DescribeProducers shows it.
@@ -53,7 +57,8 @@ struct ProducerState {
     batches: VecDeque<AcceptedBatch>,
     /// Number of consecutive records of this epoch that were accepted before those batches.
     records_before_window: i32,
-    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not saved.
+    /// The timestamp of its last batch or marker. An election replaces one that is missing or in the future. It is not
+    /// saved.
     written_at: Option<Timestamp>,
 }
 
@@ -85,11 +90,13 @@ impl AcceptedBatch {
 }
 
 impl ProducerState {
-    /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence numbers
-    /// of a failed batch for new records. Those are at least as new as the whole window; records from before it are not.
+    /// Whether all records of a batch were accepted before the window. Java clients before 2.5 reuse the sequence
+    /// numbers of a failed batch for new records. Those are at least as new as the whole window; records from before it
+    /// are not.
     fn is_before_window(&self, header: &BatchHeader) -> bool {
         let Some(first) = self.batches.front() else { return false };
-        // A busy producer makes several batches in a millisecond, so the first one of the window may have the same time.
+        // A busy producer makes several batches in a millisecond, so the first one of the window may have the same
+        // time.
         let has_newer_batch = self.batches.iter().any(|batch| header.max_timestamp < batch.timestamp.0);
         let is_older = has_newer_batch && header.max_timestamp <= first.timestamp.0;
         let from_base = sequence_distance(header.base_sequence, first.base_sequence);
@@ -117,8 +124,8 @@ fn sequence_distance(from: i32, to: i32) -> i32 {
 
 /// How a batch relates to its producer's window.
 ///
-/// `Resumed`: the producer is unknown, but has sent batches before. `BeforeWindow`: the batch was accepted so long ago that
-/// its offset is no longer known.
+/// `Resumed`: the producer is unknown, but has sent batches before. `BeforeWindow`: the batch was accepted so long ago
+/// that its offset is no longer known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SequenceCheck {
     Next,
@@ -129,17 +136,18 @@ pub(super) enum SequenceCheck {
     OutOfOrder { expected: i32 },
 }
 
-/// When a producer counts as idle.
+/// The conditions under which a producer counts as idle, and is removed.
 #[derive(Clone, Copy)]
 pub(super) struct IdleRule {
     pub(super) now: Monotonic,
     /// A producer is idle if this leader has received no batch from it for this long.
     pub(super) expiration_ms: u64,
-    /// Without transactions, it is also idle if its last batch is below this index.
+    /// A producer without transactions is also idle if its last batch is below this index.
     pub(super) old_below: Index,
     /// The leader's term.
     pub(super) term: LeaderEpoch,
-    /// If it last wrote before this time and before that term, the leader waits only as long as clients retry.
+    /// For a producer that last wrote before this time and before `term`, the leader waits only as long as clients
+    /// retry.
     pub(super) expired_before: Timestamp,
 }
 
@@ -152,8 +160,8 @@ pub(super) struct Producers {
 impl Producers {
     /// Compares a batch with the window of its producer.
     ///
-    /// An unknown producer may start with any sequence number: its window may have expired, and a rejection would make it
-    /// renumber records that are already in the log. A new epoch starts at 0.
+    /// An unknown producer may start with any sequence number: its window may have expired, and a rejection would make
+    /// it renumber records that are already in the log. A new epoch starts at 0.
     pub(super) fn check(&self, header: &BatchHeader) -> SequenceCheck {
         let Some(state) = self.known.get(&header.producer_id) else {
             return match header.base_sequence {
@@ -240,8 +248,8 @@ impl Producers {
         idle.into_iter().take(limit).map(|(_, id)| id).collect()
     }
 
-    /// A producer with an open transaction is not idle. One whose transaction has ended stays for at least an hour, because a
-    /// repeated marker may still come.
+    /// Whether a producer is idle. One with an open transaction never is. One whose transaction has ended stays for at
+    /// least an hour, because a repeated marker may still come.
     fn is_idle(&self, id: i64, state: &ProducerState, transactions: &Transactions, rule: IdleRule) -> bool {
         let IdleRule { now, mut expiration_ms, old_below, term, expired_before } = rule;
         let last_entry = state.batches.back().map(|last| last.entry);
@@ -282,11 +290,11 @@ impl Producers {
     }
 
     /// Whether a producer is known, or fewer than `limit` are.
-    pub(super) fn has_room_for(&self, producer: i64, limit: usize) -> bool {
+    pub(super) fn has_capacity_for(&self, producer: i64, limit: usize) -> bool {
         self.known.len() < limit || self.knows(producer)
     }
 
-    /// Whether there are so many producers that idle ones are removed early.
+    /// Whether the partition has enough producers for idle ones to be removed early.
     pub(super) fn is_crowded(&self) -> bool {
         self.known.len() >= CROWDED_PRODUCERS
     }

@@ -1,19 +1,20 @@
 //! How old the entries of a crowded partition are at least.
 //!
-//! A new leader does not know when a producer was last active. If it began to count at its election, each election would keep all
-//! producers for another six minutes. So leaders write into the log how much time has passed. They count only the time in which
-//! they led, by their monotonic clocks: neither a wrong wall clock nor a time without a leader makes an entry older.
+//! A new leader does not know when a producer was last active. If it began to count at its election, each election
+//! would keep all producers for another six minutes. So leaders write into the log how much time has passed. They count
+//! only the time in which they led, by their monotonic clocks: neither a wrong wall clock nor a time without a leader
+//! makes an entry older.
 
 use highwater_protocol::ids::Index;
 use prost::Message;
 
 use super::limits::CROWDED_EXPIRATION_MS;
 
-/// The commands that have said how much time has passed, oldest first. Only the first may be older than clients retry.
+/// The time marks of a log, oldest first. Only the first may be older than the time for which clients retry.
 #[derive(Default)]
 pub(super) struct TimeMarks(pub(super) Vec<TimeMark>);
 
-/// One such command, as a snapshot stores it.
+/// A command that has recorded elapsed time, as a snapshot stores it.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct TimeMark {
     #[prost(uint64, tag = "1")]

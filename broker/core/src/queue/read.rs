@@ -1,4 +1,5 @@
-//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are due.
+//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are
+//! due.
 
 use std::ops::Range;
 
@@ -41,9 +42,9 @@ pub struct Run {
     pub batch: i64,
     /// Number of records in the batch.
     pub batch_records: usize,
-    /// Their timestamp, if it was asked for and they have one. Else 0 or less.
+    /// The timestamp of the records, if it was asked for and they have one. Otherwise 0 or less.
     pub timestamp: i64,
-    /// When they are due, or 0.
+    /// When the records are due, or 0.
     pub deliver_at: i64,
 }
 
@@ -163,8 +164,8 @@ impl Read {
         Ok(())
     }
 
-    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether there
-    /// is room for more.
+    /// Adds the run of one record if it lies between `next` and `last`, and moves `next` behind it. Returns whether
+    /// there is room for more.
     fn add_record(&mut self, run: Run, next: &mut i64, last: i64) -> bool {
         // The offsets inside a batch are the producer's word.
         if (*next..=last).contains(&run.first) {
@@ -179,7 +180,7 @@ fn is_compressed(header: &BatchHeader) -> bool {
     header.compression().is_ok_and(|codec| codec != Compression::None)
 }
 
-/// Whether the header of a batch does not say enough.
+/// Whether the records of a batch have to be decoded, because its header does not tell their offsets or times.
 fn needs_records(header: &BatchHeader, wanted: &Wanted, config: &TopicConfig) -> bool {
     let has_holes = header.next_offset().0 - header.base_offset != i64::from(header.count);
     has_holes || wanted.needs_timestamps || config.delays_delivery

@@ -1,8 +1,9 @@
 //! Recognizes delayed requests of clients that keep their epoch from one transaction to the next.
 //!
-//! Nothing in such a request says which transaction it means. But a client closes its connection before it repeats a request. So
-//! what arrives on an older connection than the last change of the id may be delayed. A new leader does not know the last
-//! connection, and accepts only those that were opened after its election. A live client connects again and repeats its request.
+//! Nothing in such a request says which transaction it means. But a client closes its connection before it repeats a
+//! request. So what arrives on an older connection than the last change of the id may be delayed. A new leader does not
+//! know the last connection, and accepts only those that were opened after its election. A live client connects again
+//! and repeats its request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,7 +31,8 @@ impl Connections {
         Self { elected, last_used: BTreeMap::new() }
     }
 
-    /// Whether the client may have repeated what arrives on this connection.
+    /// Whether a request on this connection may be a delayed one, which the client has already repeated on a newer
+    /// connection.
     pub(super) fn is_outdated(&self, id: &str, connection: Connection) -> bool {
         self.last_used.get(id).map_or(connection.opened < self.elected, |last| connection < *last)
     }

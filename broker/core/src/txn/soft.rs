@@ -1,5 +1,5 @@
-//! Soft state of the leader: which requests wait, which partitions have confirmed their markers, and what is due when. A new
-//! leader starts without it.
+//! Soft state of the leader: which requests wait, which partitions have confirmed their markers, and what is due when.
+//! A new leader starts without it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -23,7 +23,7 @@ pub(super) struct WaitingRequest {
     pub(super) token: Token,
     pub(super) request: Request,
     pub(super) connection: Option<Connection>,
-    /// When it is rejected. `None` if it has not waited yet.
+    /// When the request times out, or `None` if it has not waited yet.
     pub(super) until: Option<Monotonic>,
 }
 

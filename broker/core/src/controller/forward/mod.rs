@@ -1,14 +1,16 @@
 //! Requests to the controller and its replies as bytes, for brokers that forward them to the controller's leader.
 //!
-//! Where Kafka has a message, that message is sent, always in the same version. A later version gets its own tag, so that
-//! two releases understand each other. New ids and the settings of a process are not sent: the receiver adds its own.
+//! Where Kafka has a message, that message is sent, always in the same version. A later version gets its own tag, so
+//! that two releases understand each other. New ids and the settings of a process are not sent: the receiver adds its
+//! own.
 //!
 //! [`Request`] and [`Reply`] are copied into messages of their own, because Protobuf cannot encode
 //! what they hold: Kafka's messages, UUIDs and types of the image.
 
 pub(super) mod envelope;
-mod error;
+pub(super) mod error;
 pub(super) mod kafka;
+pub(super) mod payload;
 pub(super) mod reply;
 mod request;
 #[cfg(test)]
@@ -20,8 +22,9 @@ use uuid::Uuid;
 
 use self::envelope::Envelope;
 pub use self::error::ForwardError;
-pub(super) use self::request::{Forward, Receiver};
-use super::{Reply, Request};
+use self::payload::Receiver;
+use super::reply::Reply;
+use super::requests::Request;
 use crate::config::Settings;
 
 /// Encodes a request.

@@ -5,16 +5,18 @@ use highwater_protocol::message::CreateTopicsResponse;
 use prost::{Message, Oneof};
 
 use super::access::{self, Access};
+use super::lookup::{CONFLICT, not_found, own_topic};
 use super::members::SourceMembers;
 use super::promotion::{self, Ends, PartitionEnd, Promotion};
+use super::stored::{Mirror, MirrorChange, MirroredTopic, Phase};
 use super::topics::{self, SourceTopics};
-use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, not_found};
 use crate::config::Settings;
 use crate::controller::change::Change;
+use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::security::user_groups;
+use crate::controller::placement::AvoidedNodes;
+use crate::controller::security::user_group_edits;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{AvoidedNodes, rejected};
 use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
@@ -29,10 +31,10 @@ const SKIPPED_PRODUCER_IDS: u64 = 1 << 40;
 pub struct Edit {
     #[prost(string, tag = "1")]
     name: String,
-    /// A late edit must not change a later mirror of the same name.
+    /// The mirror's id, so that a delayed edit cannot change a later mirror of the same name.
     #[prost(bytes = "vec", tag = "2")]
     id: Vec<u8>,
-    /// It is missing if it comes from a newer release.
+    /// What to do, or `None` if the action comes from a newer release.
     #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 12")]
     action: Option<Action>,
 }
@@ -66,10 +68,10 @@ pub enum Action {
     Members(SourceMembers),
 }
 
-/// What to pause or resume.
+/// A request to pause or resume a mirror, or some of its topics.
 #[derive(Clone, PartialEq, Message)]
 pub struct Pause {
-    /// The names of the topics. None stands for the whole mirror, and resumes its topics, too.
+    /// The names of the topics. An empty list stands for the whole mirror, and resuming that also resumes its topics.
     #[prost(string, repeated, tag = "1")]
     pub topics: Vec<String>,
     /// Whether to pause.
@@ -83,7 +85,7 @@ impl Edit {
         Self { name: mirror.name.clone(), id: mirror.id.clone(), action: Some(action) }
     }
 
-    /// Returns the report of partitions, of any mirrors.
+    /// Returns the edit that reports where promoted partitions have ended. They may belong to any mirrors.
     pub fn ended(ends: Vec<PartitionEnd>) -> Self {
         Self { action: Some(Action::Ended(Ends { ends })), ..Self::default() }
     }
@@ -129,7 +131,7 @@ fn changes(
         (Action::Pause(request), Some(mirror)) => pause(image, mirror, &request)?,
         (Action::Promote(request), Some(mirror)) => promotion::begin(image, mirror, &request)?,
         (Action::Access(request), Some(mirror)) => access::changes(image, mirror, request)?,
-        (Action::Members(members), Some(_)) => user_groups::changes(image, members.changes, usize::MAX)?,
+        (Action::Members(members), Some(_)) => user_group_edits::changes(image, members.changes, usize::MAX)?,
         (Action::Topics(request), Some(mirror)) => {
             let (changes, response) = topics::copy(image, mirror, &request, fixed, avoided)?;
             return Ok((changes, Some(response)));
@@ -240,13 +242,4 @@ fn pause(image: &Image, mirror: &Mirror, request: &Pause) -> Result<Vec<Change>,
         }
     }
     Ok(changes)
-}
-
-/// Finds a topic of a mirror.
-pub fn own_topic<'a>(image: &'a Image, mirror: &Mirror, name: &str) -> Result<&'a MirroredTopic, Rejection> {
-    let topic = image.mirrors.topic(name).filter(|topic| topic.mirror == mirror.name);
-    topic.map(AsRef::as_ref).ok_or_else(|| {
-        let message = format!("mirror {0} has no topic {name:.255}: see `highwater mirror status {0}`", mirror.name);
-        Rejection::new(ErrorCode::UnknownTopicOrPartition, message)
-    })
 }

@@ -1,11 +1,14 @@
 //! Mirrors in the controller's log. Fields may be added, but never changed or removed.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use prost::{Enumeration, Message, Oneof};
+use uuid::Uuid;
 
 use crate::config::Settings;
-use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
+use crate::controller::security::stored::{AclChange, QuotaChange};
+use crate::controller::uuids::uuid_of;
 
 /// A copy of another cluster, which is its source.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -20,7 +23,7 @@ pub struct Mirror {
     /// Is 1 at creation, and rises by one with each change.
     #[prost(uint64, tag = "3")]
     pub revision: u64,
-    /// Whether it copies nothing for now.
+    /// Whether the whole mirror is paused.
     #[prost(bool, tag = "4")]
     pub is_paused: bool,
     /// Whether it was promoted as a whole, so that it gets no more topics.
@@ -37,7 +40,7 @@ pub struct Mirror {
     pub secrets: Settings,
 }
 
-/// Leaves out the settings.
+/// Omits the settings, some of which are secret.
 impl fmt::Debug for Mirror {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = to.debug_struct("Mirror");
@@ -49,7 +52,7 @@ impl fmt::Debug for Mirror {
 /// A topic that a mirror has created.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct MirroredTopic {
-    /// Its name, here and in the source.
+    /// The topic's name, here and in the source.
     #[prost(string, tag = "1")]
     pub name: String,
     /// The name of the mirror.
@@ -61,13 +64,14 @@ pub struct MirroredTopic {
     /// The id of the source's topic.
     #[prost(bytes = "vec", tag = "4")]
     pub source_id: Vec<u8>,
-    /// Whether it is still copied.
+    /// The topic's [`Phase`].
     #[prost(enumeration = "Phase", tag = "5")]
     pub phase: i32,
     /// The settings that the mirror has set. A local setting with another value is that of an operator.
     #[prost(btree_map = "string, string", tag = "6")]
     pub settings: Settings,
-    /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has reported it.
+    /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has
+    /// reported it.
     #[prost(sint64, repeated, tag = "7")]
     pub ends: Vec<i64>,
 }
@@ -133,26 +137,59 @@ pub(in crate::controller) struct AddedChange {
     pub(super) quota: Option<QuotaChange>,
 }
 
-impl From<MirrorChange> for Change {
-    fn from(change: MirrorChange) -> Self {
-        Kind::Mirror(StoredMirrorChange { change: Some(change) }).into()
+impl Mirror {
+    /// Returns the mirror's id.
+    pub fn uuid(&self) -> Uuid {
+        uuid_of(&self.id)
+    }
+
+    /// Returns a random number that is derived from the mirror's id, so that mirrors of the same source in two clusters
+    /// get different ones.
+    pub(in crate::controller) fn random_number(&self) -> u64 {
+        self.uuid().as_u64_pair().1
+    }
+
+    /// Whether the mirror copies schemas: it has the address of a registry, and is not promoted yet.
+    pub fn copies_schemas(&self) -> bool {
+        !self.is_promoted && self.settings.contains_key("registry")
     }
 }
 
-impl From<Mirror> for Change {
-    fn from(mirror: Mirror) -> Self {
-        MirrorChange::Mirror(Box::new(mirror)).into()
+impl MirroredTopic {
+    /// Returns the id of the local topic.
+    pub fn uuid(&self) -> Uuid {
+        uuid_of(&self.id)
     }
-}
 
-impl From<MirroredTopic> for Change {
-    fn from(topic: MirroredTopic) -> Self {
-        MirrorChange::Topic(Box::new(topic)).into()
+    /// Returns the id of the source's topic. It is nil if the source has no topic ids.
+    pub fn source_uuid(&self) -> Uuid {
+        uuid_of(&self.source_id)
     }
-}
 
-impl From<AddedChange> for Change {
-    fn from(change: AddedChange) -> Self {
-        MirrorChange::Added(Box::new(change)).into()
+    /// Returns where a group continues that is at `offset` in the source. `local` is from the local log start to the
+    /// high watermark, as read before this image: records above the copied end are not those of the source (mirror rule
+    /// 9). Returns `None` while that end is unknown.
+    pub fn copied_offset(&self, partition: i32, offset: i64, local: RangeInclusive<i64>) -> Option<i64> {
+        let offset = offset.max(*local.start()).min(*local.end());
+        if planted!(CopiedOffsetNotCapped) {
+            return Some(offset);
+        }
+        if self.is_copied() { Some(offset) } else { self.end(partition).map(|end| offset.min(end)) }
+    }
+
+    /// Returns the offset at which a partition was promoted, once it has reported that.
+    pub fn end(&self, partition: i32) -> Option<i64> {
+        self.ends.get(usize::try_from(partition).ok()?).copied().filter(|end| *end >= 0)
+    }
+
+    /// Whether the mirror still copies it. This is true until its promotion begins, also while it is paused, and says
+    /// nothing about how far the copy has come.
+    pub fn is_copied(&self) -> bool {
+        matches!(self.phase(), Phase::Copying | Phase::Paused)
+    }
+
+    /// Whether the topic was deleted after its promotion. Its entry remains so that the mirror does not copy it again.
+    pub(super) fn is_deleted(&self) -> bool {
+        self.id.is_empty()
     }
 }

@@ -1,20 +1,19 @@
-//! The queue of planned moves. A few run at a time, so that copying leaves room for clients.
+//! The queue of planned moves. A few run at a time, so that copying leaves bandwidth for clients.
 //!
 //! `next` is one pass of a reconciliation loop. A move stores no progress, only `from` and `to`. Whether it waits, runs
 //! or has ended follows from comparing these with the partition's present nodes. So a new controller continues from the
 //! image alone, and a move ends by itself if an operator has put its partition elsewhere.
 //!
 //! Waiting moves start first-fit, within limits for each receiving node. Large moves have a smaller limit of their own,
-//! so that they cannot take all places from the small ones.
+//! so that they cannot starve the small ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::ids::PartitionId;
-use prost::Message;
 
-use super::Mode;
+use super::stored::{Mode, Move};
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::{Image, Partition, uuid_of};
+use crate::controller::image::{Image, Partition};
 
 /// Limit of running moves that copy to one node.
 const MOVES_PER_NODE: usize = 16;
@@ -22,26 +21,6 @@ const MOVES_PER_NODE: usize = 16;
 const LARGE_MOVES_PER_NODE: usize = 2;
 /// A move is large from this size on.
 const LARGE_BYTES: u64 = 16 << 20;
-
-/// A planned move of a partition, as the controller's log stores it.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct Move {
-    /// Topic id.
-    #[prost(bytes = "vec", tag = "1")]
-    pub topic_id: Vec<u8>,
-    /// Partition number.
-    #[prost(int32, tag = "2")]
-    pub partition: i32,
-    /// The nodes that had the replicas when the move was planned, the preferred leader first.
-    #[prost(int32, repeated, tag = "3")]
-    pub from: Vec<i32>,
-    /// The nodes that have them afterwards.
-    #[prost(int32, repeated, tag = "4")]
-    pub to: Vec<i32>,
-    /// Size of one replica when the move was planned.
-    #[prost(uint64, tag = "5")]
-    pub replica_bytes: u64,
-}
 
 enum MoveProgress<'a> {
     Waiting(&'a Partition),
@@ -51,17 +30,7 @@ enum MoveProgress<'a> {
 }
 
 impl Move {
-    /// Returns the partition.
-    pub fn partition_id(&self) -> PartitionId {
-        (uuid_of(&self.topic_id), self.partition)
-    }
-
-    /// Returns the nodes that get a new replica. There are none if only the preferred leader changes.
-    pub fn receivers(&self) -> impl Iterator<Item = i32> {
-        self.to.iter().copied().filter(|node_id| !self.from.contains(node_id))
-    }
-
-    /// Whether it has not started yet.
+    /// Whether the move has not started yet.
     pub fn is_waiting(&self, image: &Image) -> bool {
         matches!(self.progress(image), MoveProgress::Waiting(_))
     }
@@ -159,7 +128,7 @@ pub(super) fn next(image: &Image, unavailable: &[i32]) -> Vec<Change> {
     for planned in image.operations.moves.values() {
         match planned.progress(image) {
             MoveProgress::Ended => changes.push(planned.ended()),
-            // It cannot finish now, so it neither starts nor takes a place from the moves that can.
+            // It cannot finish now, so it neither starts nor takes a slot from the moves that can.
             _ if planned.missing_node(image, |_| true).is_some() => {}
             MoveProgress::Running(_) => running.add(planned),
             MoveProgress::Waiting(_) if planned.receivers().any(|node_id| unavailable.contains(&node_id)) => {}
@@ -168,7 +137,7 @@ pub(super) fn next(image: &Image, unavailable: &[i32]) -> Vec<Change> {
     }
     let mut next_replica = image.next_replica;
     for (planned, partition) in waiting {
-        if running.has_room_for(planned) {
+        if running.has_capacity_for(planned) {
             running.add(planned);
             changes.push(partition.reassigned(&planned.to, &mut next_replica).changed(planned.partition_id().0));
         }
@@ -200,7 +169,7 @@ impl RunningMoves {
         }
     }
 
-    fn has_room_for(&self, planned: &Move) -> bool {
+    fn has_capacity_for(&self, planned: &Move) -> bool {
         planned.receivers().filter_map(|node_id| self.0.get(&node_id)).all(|counts| {
             counts.all < MOVES_PER_NODE && (planned.replica_bytes < LARGE_BYTES || counts.large < LARGE_MOVES_PER_NODE)
         })

@@ -1,22 +1,24 @@
 //! Plans which replicas move where.
 //!
-//! A balance has these goals, the most important first. A move for one goal never harms a goal before it, so planning ends, and a
-//! second plan for the result is empty.
+//! A balance has these goals, the most important first. A move for one goal never harms a goal before it, so planning
+//! ends, and a second plan for the result is empty.
 //!
 //! 1. No replica is on a node that is being removed.
 //! 2. The replicas of a partition are in different racks.
-//! 3. Each node has its share of the bytes, by the room on its disk, within a tolerance. The largest replicas move.
+//! 3. Each node has its share of the bytes, by the capacity of its disk, within a tolerance. The largest replicas move.
 //! 4. Each node has the same number of replicas of each topic, and then of all topics. The smallest replicas move.
 //! 5. The same for preferred leaders, which costs no bytes.
 //!
-//! Silent and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
+//! Unreachable and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use highwater_protocol::ids::PartitionId;
 
-use super::{Mode, Move, invalid, named, nodes};
+use super::errors::{invalid, named};
+use super::nodes;
+use super::stored::{Mode, Move};
 use crate::controller::image::{Broker, Image, Partition, Topic};
 use crate::rejection::Rejection;
 
@@ -30,17 +32,17 @@ const TOLERATED_BYTES: i128 = 32 << 20;
 pub struct Usage {
     /// Size of the largest replica of each partition.
     pub replica_bytes: BTreeMap<PartitionId, u64>,
-    /// The bytes that each node can still take. A node that is missing here counts as silent.
+    /// The bytes that each node can still take. A node that is missing here counts as unreachable.
     pub free_bytes: BTreeMap<i32, u64>,
 }
 
 impl Usage {
-    /// Empty partitions on nodes that all answer.
+    /// Returns the usage to plan with when none was measured: all partitions are empty, and all nodes are reachable.
     pub fn unknown(image: &Image) -> Self {
         Self { replica_bytes: BTreeMap::new(), free_bytes: image.brokers.keys().map(|node_id| (*node_id, 1)).collect() }
     }
 
-    /// Lets these nodes count as silent, so that a plan gives them nothing.
+    /// Treats these nodes as unreachable, so that a plan moves nothing to them.
     pub fn leave_out(&mut self, nodes: &[i32]) {
         self.free_bytes.retain(|node_id, _| !nodes.contains(node_id));
     }
@@ -57,7 +59,8 @@ pub fn plan_balance(image: &Image, usage: &Usage) -> Vec<Move> {
     planner.moves()
 }
 
-/// Returns the moves that take all replicas off a node, with those that are waiting already, or why that is not possible.
+/// Returns the moves that take all replicas off a node, with those that are waiting already, or why that is not
+/// possible.
 pub fn plan_removal(image: &Image, usage: &Usage, node_id: i32) -> Result<Vec<Move>, Rejection> {
     if nodes::remove(image, node_id)?.is_empty() && image.operations.mode(node_id) != Mode::Leaving {
         return Ok(Vec::new());
@@ -104,7 +107,8 @@ pub(super) fn plan_evacuation(image: &Image, usage: &Usage) -> Vec<Move> {
 enum Goal {
     Racks,
     Bytes,
-    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one later.
+    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one
+    /// later.
     FullestOfTopic,
     Topic,
     /// Like `Replicas`, but only nodes with more replicas than the average give one away.
@@ -117,9 +121,10 @@ struct NodeLoad<'a> {
     rack: Option<&'a str>,
     is_alive: bool,
     is_leaving: bool,
-    /// Whether it may get replicas.
+    /// Whether the node is alive and active, so that it may get replicas.
     is_open: bool,
-    /// Whether it is below its floor of free space. How far is not known, so it gets nothing, whatever it gives.
+    /// Whether the node has less than the minimum of free space. By how much is unknown, so it gets no replicas, even
+    /// after it has given some away.
     is_full: bool,
     bytes: i128,
     /// The bytes that fit on it, with those that it has.
@@ -153,7 +158,8 @@ impl<'a> NodeLoad<'a> {
         self.is_open && !self.is_full
     }
 
-    /// Returns how bad it would be to have this many bytes more: 0 within the tolerance.
+    /// Returns the squared distance of the node from its share of the bytes if it had `more` bytes, or 0 within the
+    /// tolerance.
     fn imbalance(&self, more: i128) -> i128 {
         let tolerance = (self.share / TOLERANCE).max(TOLERATED_BYTES);
         ((self.bytes + more - self.share).abs() - tolerance).max(0).saturating_pow(2)
@@ -215,14 +221,15 @@ impl Counts {
 
 struct Planner<'a> {
     nodes: Vec<NodeLoad<'a>>,
-    /// The smallest first.
+    /// All partitions, the smallest first.
     slots: Vec<Slot<'a>>,
     replicas: Counts,
     leaders: Counts,
 }
 
 impl<'a> Planner<'a> {
-    /// With `keeps_waiting`, the plan starts from the result of the moves that are waiting.
+    /// Returns a planner for an image. With `keeps_waiting`, the plan starts from the result of the moves that are
+    /// waiting.
     fn new(image: &'a Image, usage: &Usage, leaving: Option<i32>, keeps_waiting: bool) -> Self {
         let mut nodes = Vec::new();
         for (&node_id, broker) in &image.brokers {
@@ -327,7 +334,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Returns the best node for a replica that has to leave `from`: by rack, then by bytes, then by numbers of replicas.
+    /// Returns the best node for a replica that has to leave `from`: by rack, then by bytes, then by numbers of
+    /// replicas.
     fn best_receiver(&self, slot: &Slot<'_>, from: usize) -> Option<usize> {
         self.receivers(slot).min_by_key(|to| {
             let node = &self.nodes[*to];

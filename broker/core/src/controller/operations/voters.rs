@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::Mode;
+use super::stored::Mode;
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::Image;
 
-/// Five voters survive the loss of two, and each further one makes every decision slower.
+/// Maximum number of voters in the controller's Raft group. Five survive the loss of two, and each further one slows
+/// every decision.
 pub const MAX_VOTERS: usize = 5;
 
 impl Image {
@@ -30,7 +31,8 @@ pub(super) fn changes(image: &Image) -> Vec<Change> {
     if chosen == image.operations.voters { Vec::new() } else { vec![Kind::voters(chosen).into()] }
 }
 
-/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote already.
+/// Chooses the voters: nodes that are alive and not drained, in as many racks as possible, and else those that vote
+/// already.
 fn choose(image: &Image) -> BTreeSet<i32> {
     let voters = image.controller_voters();
     let mut candidates = BTreeSet::new();

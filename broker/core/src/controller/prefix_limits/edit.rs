@@ -5,12 +5,12 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::Amount;
 use highwater_protocol::message::AlterLimitsRequest;
 
-use super::PrefixLimits;
 use super::bound::Bound;
+use super::stored::PrefixLimits;
 use crate::controller::change::{Change, Kind};
+use crate::controller::errors::rejected;
 use crate::controller::image::Image;
-use crate::controller::rejected;
-use crate::controller::room::Room;
+use crate::controller::item_budget::ItemBudget;
 use crate::controller::topics::{check_topic_name, duplicates};
 use crate::rejection::Rejection;
 
@@ -28,7 +28,8 @@ pub(in crate::controller) fn alter(
     }
 }
 
-/// The new cluster keeps each limit that its operator has set.
+/// Returns the change that restores the limits of a prefix from a backup. A limit that is already set in this cluster
+/// is kept.
 pub(in crate::controller) fn restore(image: &Image, mut saved: PrefixLimits) -> Result<Vec<Change>, Rejection> {
     if let Some(own) = image.limits.get(&saved.prefix) {
         saved.values.extend(own.values.clone());
@@ -65,7 +66,7 @@ fn store(image: &Image, limits: PrefixLimits) -> Result<Vec<Change>, Rejection> 
         Some(now) if *now == limits => return Ok(Vec::new()),
         Some(_) => {}
         None if limits.values.is_empty() => return Ok(Vec::new()),
-        None => Room::new(image.limits.iter().count(), MAX_PREFIXES, "prefixes with limits").take()?,
+        None => ItemBudget::new(image.limits.iter().count(), MAX_PREFIXES, "prefixes with limits").take()?,
     }
     Ok(vec![Kind::Limits(limits).into()])
 }

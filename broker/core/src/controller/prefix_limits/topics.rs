@@ -5,26 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::limit::{Amount, REPLICAS};
 
-use super::PrefixLimits;
 use super::bound::Bound;
-use crate::config::Settings;
+use super::stored::PrefixLimits;
 use crate::config::describe::ResourceSettings;
-use crate::config::table;
-use crate::config::topic::TopicConfig;
+use crate::config::{Settings, table};
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::rejection::Rejection;
 
-/// Minimum number of segments in each partition of a topic that uses the whole disk limit of its prefix.
-const SEGMENTS_AT_LIMIT: u64 = 16;
-/// The lowest value of `segment.bytes`.
-const LEAST_SEGMENT_BYTES: u64 = 1 << 20;
-
-/// The partitions of the prefixes to which one request has added some.
+/// The number of partitions of each prefix, including those that the current request has added.
 #[derive(Default)]
 pub(in crate::controller) struct PartitionCounts(BTreeMap<String, u64>);
 
 impl PartitionCounts {
-    /// Counts new partitions of a topic, or returns why one of its prefixes has no room for them.
+    /// Counts new partitions of a topic, or rejects them if one of its prefixes would exceed its limit.
     pub(in crate::controller) fn add(&mut self, image: &Image, topic: &str, count: usize) -> Result<(), Rejection> {
         let mut totals = Vec::new();
         for limits in image.limits.of_topic(topic) {
@@ -53,7 +46,8 @@ pub(in crate::controller) fn check_replicas(image: &Image, topic: &str, replicas
     Ok(())
 }
 
-/// Checks the values that would be in force, so a default counts too. A topic that exists may keep those that it has `now`.
+/// Checks the settings of a topic against the bounds of its prefixes, including the defaults that would be in force. An
+/// existing topic may keep the values that it has `now`.
 pub(in crate::controller) fn check_settings(
     image: &Image,
     topic: &str,
@@ -79,7 +73,8 @@ impl Image {
         self.topics_with_prefix(prefix).map(|topic| topic.partitions.len() as u64).sum()
     }
 
-    /// Whether a topic is within the bound of this name. One that is older than the bound or than a default need not be.
+    /// Whether a topic is within the bound called `name`. It may not be if the bound or a default was changed after its
+    /// creation.
     pub fn is_within(&self, topic: &Topic, limits: &PrefixLimits, name: &str, fixed: &Settings) -> bool {
         let values = if name == REPLICAS {
             topic.partitions.iter().map(|partition| partition.replicas.len().to_string()).collect()
@@ -87,18 +82,6 @@ impl Image {
             values_in_force(self, name, self.settings(ResourceType::Topic, &topic.name), fixed)
         };
         values.iter().all(|value| limits.check(name, value, "").is_ok())
-    }
-
-    /// Adds the limits of the disk to the settings of a topic, so that a produce need not search for them.
-    pub(in crate::controller) fn add_disk_limits(&self, topic: &str, config: &mut TopicConfig) {
-        config.disk_limits = self.limits.of_topic(topic).filter_map(PrefixLimits::disk).collect();
-        let Some(lowest_bytes) = config.disk_limits.iter().map(|limit| limit.bytes).min() else { return };
-        let Some(topic) = self.topic(topic) else { return };
-
-        // Whole segments are the cheapest to free, and compaction takes only sealed ones.
-        let replicas: u64 = topic.partitions.iter().map(|partition| partition.replicas.len() as u64).sum();
-        let segment_bytes = lowest_bytes / replicas.max(1) / SEGMENTS_AT_LIMIT;
-        config.segment_bytes = config.segment_bytes.min(segment_bytes.max(LEAST_SEGMENT_BYTES));
     }
 }
 

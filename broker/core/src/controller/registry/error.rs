@@ -1,18 +1,16 @@
 //! Errors of the registry, with the numbers of its REST API.
 
-use super::SubjectName;
-
 /// Why a request to the registry fails.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct RegistryError {
-    /// What clients look at.
+    /// The error code of the REST API, which clients act on.
     pub code: Code,
     /// What is wrong, and what to do.
     pub message: String,
 }
 
-/// The first three digits of a code are the HTTP status.
+/// An error code of the registry's REST API. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it, and docs/reference/registry-api.md has the table")]
 pub enum Code {
@@ -58,11 +56,6 @@ impl RegistryError {
     /// Makes an error.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
-    }
-
-    /// The error for a subject without versions.
-    pub fn no_subject(subject: &SubjectName) -> Self {
-        Self::new(Code::NoSubject, format!("subject {subject} does not exist: see `highwater schema list`"))
     }
 
     /// Whether the same request may succeed later, without anybody changing the registry.

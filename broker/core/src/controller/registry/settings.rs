@@ -1,8 +1,6 @@
-//! The config and the mode of a subject or a context, and which of them is in force.
+//! The config and the mode of a subject or a context.
 
 use prost::{Enumeration, Message};
-
-use super::{Code, Registry, RegistryError, SubjectName};
 
 /// What is set for one subject or context.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
@@ -10,7 +8,7 @@ pub struct SubjectSettings {
     /// How new versions are checked.
     #[prost(message, required, tag = "1")]
     pub config: Config,
-    /// What may be changed.
+    /// The [`Mode`], if one is set.
     #[prost(enumeration = "Mode", optional, tag = "2")]
     pub mode: Option<i32>,
 }
@@ -18,10 +16,10 @@ pub struct SubjectSettings {
 /// How new versions are checked.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Config {
-    /// What they have to be compatible with.
+    /// The [`Compatibility`] that new versions must have.
     #[prost(enumeration = "Compatibility", optional, tag = "1")]
     pub compatibility: Option<i32>,
-    /// Whether they are normalized without a request asking for it.
+    /// Whether schemas are normalized even if a request does not ask for it.
     #[prost(bool, optional, tag = "2")]
     pub normalize: Option<bool>,
     /// Whether `compatibilityPolicy` is `LENIENT`.
@@ -29,7 +27,7 @@ pub struct Config {
     pub is_lenient: Option<bool>,
 }
 
-/// A level of compatibility. The first is the default.
+/// A level of compatibility between the versions of a subject. The default is `Backward`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 #[allow(missing_docs, reason = "the methods say what each means")]
 pub enum Compatibility {
@@ -42,21 +40,21 @@ pub enum Compatibility {
     None = 6,
 }
 
-/// What may be changed. The first is the default.
+/// The changes that a subject or context allows. The default is `ReadWrite`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Mode {
-    /// Registration without an id, and deletion.
+    /// Allows registration without an id, and deletion.
     ReadWrite = 0,
-    /// Nothing.
+    /// Allows no change.
     ReadOnly = 1,
-    /// Nothing. On a context, it wins over the modes of its subjects.
+    /// Allows no change. On a context, it overrides the modes of its subjects.
     ReadOnlyOverride = 2,
-    /// Registration with an id, and deletion.
+    /// Allows registration with an id, and deletion.
     Import = 3,
 }
 
 impl Config {
-    /// Takes what this one does not set from another.
+    /// Returns this config, with the values that it does not set taken from `other`.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
         Self {
@@ -79,7 +77,7 @@ impl Compatibility {
         Self::None,
     ];
 
-    /// Returns its name in the REST API.
+    /// Returns the level's name in the REST API.
     pub fn name(self) -> &'static str {
         match self {
             Self::Backward => "BACKWARD",
@@ -112,7 +110,7 @@ impl Mode {
     /// All modes.
     pub const ALL: [Self; 4] = [Self::ReadWrite, Self::ReadOnly, Self::ReadOnlyOverride, Self::Import];
 
-    /// Returns its name in the REST API.
+    /// Returns the mode's name in the REST API.
     pub fn name(self) -> &'static str {
         match self {
             Self::ReadWrite => "READWRITE",
@@ -120,56 +118,5 @@ impl Mode {
             Self::ReadOnlyOverride => "READONLY_OVERRIDE",
             Self::Import => "IMPORT",
         }
-    }
-}
-
-impl Registry {
-    /// Returns what is set for a subject or context itself.
-    pub fn settings(&self, subject: &SubjectName) -> SubjectSettings {
-        self.subjects.get(subject).map(|subject| subject.settings).unwrap_or_default()
-    }
-
-    /// Returns the config in force.
-    pub fn config(&self, subject: &SubjectName) -> Config {
-        subject.with_parents().iter().fold(Config::default(), |config, name| config.or(self.settings(name).config))
-    }
-
-    /// Returns the mode in force.
-    pub fn mode(&self, subject: &SubjectName) -> Mode {
-        let default = if self.is_mirrored { Mode::Import } else { Mode::default() };
-        self.mode_and_source(subject).map_or(default, |(mode, _)| mode)
-    }
-
-    fn mode_and_source(&self, subject: &SubjectName) -> Option<(Mode, SubjectName)> {
-        let own_mode = |name| Some(self.settings(&name)).filter(|set| set.mode.is_some()).map(|set| (set.mode(), name));
-        let modes = subject.with_parents().into_iter().filter_map(own_mode);
-        modes.min_by_key(|(mode, _)| *mode != Mode::ReadOnlyOverride)
-    }
-
-    /// Checks that the mode in force is one of those that allow a change.
-    pub fn check_mode(&self, subject: &SubjectName, allowed: &[Mode], change: &str) -> Result<(), RegistryError> {
-        let mode = self.mode(subject);
-        if allowed.contains(&mode) {
-            return Ok(());
-        }
-        let advice = match self.mode_and_source(subject).map(|(_, source)| source) {
-            None if self.is_mirrored => {
-                "a mirror copies this registry, so register on its source, or promote it first".to_owned()
-            }
-            source => format!("set the mode of {} to {} first", source.as_ref().unwrap_or(subject), allowed[0].name()),
-        };
-        let message =
-            format!("subject {subject} is in the mode {}, which does not allow {change}: {advice}", mode.name());
-        Err(RegistryError::new(Code::NotPermitted, message))
-    }
-
-    /// Checks that no mode is set that keeps a mirror from importing into a subject.
-    pub fn check_mode_for_copies(&self, subject: &SubjectName) -> Result<(), RegistryError> {
-        let Some((mode, source)) = self.mode_and_source(subject).filter(|(mode, _)| *mode != Mode::Import) else {
-            return Ok(());
-        };
-        let message =
-            format!("{source} has the mode {} here: remove that with `highwater schema mode --reset`", mode.name());
-        Err(RegistryError::new(Code::NotPermitted, message))
     }
 }

@@ -19,20 +19,23 @@ use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 use super::steps::{Begin, LostPartition, Schemas, SkipIds, Step, StepAction};
-use super::{Phase, RestoreState};
+use super::stored::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
 use crate::controller::backup::SavedTopic;
-use crate::controller::bucket::{Beginnings, BucketChange, Origins, StoredBucketChange, remember_deleted};
+use crate::controller::bucket::remember_deleted;
+use crate::controller::bucket::stored::{Beginnings, BucketChange, Origins, StoredBucketChange};
 use crate::controller::change::{Change, ConfigChange, Kind};
-use crate::controller::findings::KeptFindings;
-use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
-use crate::controller::mirrors::{MirrorChange, StoredMirrorChange};
+use crate::controller::creation::{self, check_name};
+use crate::controller::findings::stored::KeptFindings;
+use crate::controller::image::{Image, ResourceType, Topic};
+use crate::controller::mirrors::stored::{MirrorChange, StoredMirrorChange};
 use crate::controller::placement::{AvoidedNodes, Placement};
-use crate::controller::security::{acls, quotas, user_groups};
-use crate::controller::subscriptions::{self, Subscription};
-use crate::controller::topics::{check_name, is_internal};
-use crate::controller::{configs, creation, prefix_limits, recovery};
+use crate::controller::security::{acl_edits, quota_edits, user_group_edits};
+use crate::controller::subscriptions::state::Subscription;
+use crate::controller::topics::is_internal;
+use crate::controller::uuids::uuid_of;
+use crate::controller::{configs, prefix_limits, recovery, subscriptions};
 use crate::rejection::Rejection;
 
 /// The old cluster may have given out this many producer ids after its last backup.
@@ -54,7 +57,7 @@ impl<'a> RestoreDraft<'a> {
         Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, avoided, now }
     }
 
-    /// Makes a step, unless it was made before.
+    /// Applies a step to the draft, unless it was applied before.
     pub(super) fn make(&mut self, Step { run, number, action }: Step) -> Result<(), Rejection> {
         let state = self.image.restore.clone();
         let phase = match action.ok_or_else(newer_release)? {
@@ -136,14 +139,16 @@ impl<'a> RestoreDraft<'a> {
         Ok(())
     }
 
-    /// Accepts only the kinds of changes that a backup has.
+    /// Checks and adds one change of a backup. Rejects the kinds of changes that no backup contains.
     fn add_change(&mut self, change: Change) -> Result<(), Rejection> {
         let image = &self.image;
         let (what, checked) = match change.kind.ok_or_else(newer_release)? {
             // Leaving out a DENY would open something.
-            Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acls::restore(image, &acl)?)),
-            Kind::GroupMember(member) => (String::new(), Ok(user_groups::changes(image, vec![member], usize::MAX)?)),
-            Kind::Quota(quota) => (format!("a quota {}", quota.key), quotas::restore(image, quota)),
+            Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acl_edits::restore(image, &acl)?)),
+            Kind::GroupMember(member) => {
+                (String::new(), Ok(user_group_edits::changes(image, vec![member], usize::MAX)?))
+            }
+            Kind::Quota(quota) => (format!("a quota {}", quota.key), quota_edits::restore(image, quota)),
             Kind::Limits(limits) => (format!("the limits of {}", limits.prefix), prefix_limits::restore(image, limits)),
             Kind::Config(config) => {
                 let resource = if config.resource.is_empty() { "the cluster" } else { &config.resource };
@@ -173,7 +178,8 @@ impl<'a> RestoreDraft<'a> {
         Ok(())
     }
 
-    /// The new cluster keeps what its operator has set, and its way to the bucket.
+    /// Returns the changes that restore a setting. This cluster keeps the values that its operator has set, and its own
+    /// bucket and region.
     fn setting(&self, config: &ConfigChange) -> Result<Vec<Change>, Rejection> {
         let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
         let kind = match kind {
@@ -237,7 +243,8 @@ impl<'a> RestoreDraft<'a> {
         self.add_topic(topic)
     }
 
-    /// A topic and its beginnings go into one command, so that no replica ever begins empty.
+    /// Adds a topic of a backup. The topic and its beginnings go into one command, so that no replica ever begins
+    /// empty.
     fn add_topic(&mut self, topic: SavedTopic) -> Result<(), Rejection> {
         let id = topic.uuid();
         let SavedTopic { name, replicas, target_replicas, settings, beginnings, .. } = topic;
@@ -245,7 +252,8 @@ impl<'a> RestoreDraft<'a> {
             return Err(invalid(&format!("topic {name} has the id {id}, which is in use")));
         }
 
-        // This cluster may have fewer brokers than the topic had replicas. The topic then keeps its old number as the target.
+        // This cluster may have fewer brokers than the topic had replicas. The topic then keeps its old number as the
+        // target.
         let brokers = u32::try_from(self.image.staying_brokers().count()).unwrap_or(u32::MAX);
         let possible_replicas = brokers.min(replicas);
         let target = if possible_replicas < replicas { replicas.max(target_replicas) } else { target_replicas };

@@ -1,19 +1,21 @@
-//! The steps of a restore. They wait in the bucket until it has ended, so fields may be added, but never changed or removed.
+//! The steps of a restore. They wait in the bucket until it has ended, so fields may be added, but never changed or
+//! removed.
 
 use prost::{Message, Oneof};
 use uuid::Uuid;
 
 use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
-use crate::controller::bucket::{Beginning, BucketChange};
+use crate::controller::bucket::stored::{Beginning, BucketChange};
 use crate::controller::change::{Change, Command, Kind};
-use crate::controller::findings::{KeptFinding, KeptFindings};
+use crate::controller::findings::stored::{KeptFinding, KeptFindings};
 use crate::controller::registry::{AdoptedVersion, Adoption};
-use crate::controller::subscriptions::Subscription;
+use crate::controller::subscriptions::state::Subscription;
 
-/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
+/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times
+/// longer.
 const STEP_BYTES: usize = 64 * 1024;
 
-/// One request to the controller.
+/// One step of a restore, which is one request to the controller.
 #[derive(Clone, PartialEq, Message)]
 pub struct Step {
     #[prost(fixed64, tag = "1")]
@@ -39,7 +41,7 @@ pub(super) enum StepAction {
     /// One topic in a running cluster. It belongs to no run.
     #[prost(message, tag = "8")]
     Topic(SavedTopic),
-    /// This and all below belong to no run either.
+    /// Skips schema ids and producer ids. This action and all later ones in this list belong to no run.
     #[prost(message, tag = "9")]
     SkipIds(SkipIds),
     #[prost(message, tag = "10")]
@@ -59,10 +61,10 @@ pub(super) struct Begin {
     pub(super) origins: Vec<Vec<u8>>,
     #[prost(int64, tag = "2")]
     pub(super) next_producer_id: i64,
-    /// The topics of the new cluster, which have no records, by id.
+    /// The ids of the empty topics of the new cluster that stay.
     #[prost(bytes = "vec", repeated, tag = "3")]
     pub(super) kept: Vec<Vec<u8>>,
-    /// Those whose names the backup has.
+    /// The ids of the empty topics of the new cluster that are deleted, because the backup has topics with their names.
     #[prost(bytes = "vec", repeated, tag = "4")]
     pub(super) replaced: Vec<Vec<u8>>,
 }
@@ -116,8 +118,8 @@ impl Step {
         Self { run, number: 0, action: Some(StepAction::Begin(begin)) }
     }
 
-    /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns the offset
-    /// that takes the place of an old one in a partition.
+    /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns
+    /// the offset that takes the place of an old one in a partition.
     pub fn after_begin(run: u64, state: SavedState, clamp: impl Fn(Uuid, i32, i64) -> i64) -> Vec<Self> {
         let mut changes: Vec<Change> = Vec::new();
         for change in state.changes {
@@ -147,7 +149,7 @@ impl Step {
         (1..).zip(actions).map(|(number, action)| Self { run, number, action: Some(action) }).collect()
     }
 
-    /// Returns the request that gives a restore up, and opens the groups as they are.
+    /// Returns the request that cancels a restore, and opens the groups in their current state.
     pub fn cancel(run: u64) -> Self {
         Self { run, number: 0, action: Some(StepAction::Cancel(())) }
     }
@@ -162,13 +164,15 @@ impl Step {
         Self::single(StepAction::SkipIds(SkipIds { used, random }))
     }
 
-    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have the plan.
+    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have
+    /// the plan.
     pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
         let topic_id = topic_id.as_bytes().to_vec();
         Self::single(StepAction::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
     }
 
-    /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id` afterwards.
+    /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id`
+    /// afterwards.
     pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
         // The first request has no versions, so that there is one even if there is nothing to add.
         let mut steps = vec![Self::single(StepAction::Schemas(Schemas { versions: Vec::new(), last_id }))];

@@ -1,6 +1,6 @@
 //! The user with whose rights and quota dead letters are written.
 
-use super::Owner;
+use super::state::Owner;
 use crate::config::Settings;
 
 /// The group setting in which nodes keep the owner. Clients neither see nor set it.
@@ -10,7 +10,7 @@ const ADMINISTRATOR: &str = "administrator";
 const TOKEN: &str = "token";
 
 impl Owner {
-    /// Reads it from the settings of a group.
+    /// Reads the owner of a group's dead letters from the group's settings.
     pub fn of_group(settings: &Settings) -> Option<Self> {
         let (kind, rest) = settings.get(LETTER_OWNER)?.split_once(' ')?;
         let (address, principal) = rest.split_once(' ')?;

@@ -5,7 +5,7 @@
 //! leaves no lock behind, and two workers that have read the same records cannot both get them.
 //!
 //! `lock` walks the offsets in order, so records that wait for another attempt come before new ones. It finishes
-//! offsets without a record, sets aside records that are not due, and gives up those that are too old.
+//! offsets without a record, delays records that are not due, and gives up those that are too old.
 //!
 //! Poison messages are isolated by bisection. Once records have used half of their attempts, and at least two, each
 //! further take gets half as many of their batch, and no other records. A record's last retry is made alone.
@@ -29,7 +29,7 @@ struct Taking {
     records: usize,
     /// Base offset of the batch of the last record.
     batch: i64,
-    /// How many records it may have, if its first one has failed often.
+    /// The limit of records for this take, if its first record has failed often and is being isolated.
     isolated: Option<usize>,
 }
 
@@ -39,7 +39,9 @@ impl QueueState {
         let first = self.first_available(view)?;
         let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
         let below = match self.end {
-            Some(end) if end < reach && self.room_for_new() > 0 => reach.min(end + count(self.room_for_new())),
+            Some(end) if end < reach && self.free_slots_for_new() > 0 => {
+                reach.min(end + count(self.free_slots_for_new()))
+            }
             _ => {
                 let last = self.window.within(first, reach - 1).filter(|span| span.is_available()).last();
                 reach.min(last.map_or(first, |span| span.last) + 1)
@@ -149,10 +151,10 @@ impl QueueState {
         }
 
         let end = self.end?;
-        if !(run.first..=run.last).contains(&end) || self.room_for_new() == 0 {
+        if !(run.first..=run.last).contains(&end) || self.free_slots_for_new() == 0 {
             return None;
         }
-        Some(Span::new(end, run.last.min(end + count(self.room_for_new()) - 1)))
+        Some(Span::new(end, run.last.min(end + count(self.free_slots_for_new()) - 1)))
     }
 
     /// Removes available records from the window, or moves the end past them.
@@ -161,8 +163,8 @@ impl QueueState {
         self.end = self.end.max(Some(span.last + 1));
     }
 
-    /// Returns how many of some records may be taken, and no others with them, if they have failed often. So one bad record does
-    /// not use up the attempts of its whole batch.
+    /// Returns how many records of a span may be taken, without any others, if they have failed often. This keeps one
+    /// bad record from using up the attempts of its whole batch.
     fn isolated_records(&self, span: &Span, run: &Run, mode: Mode) -> Option<usize> {
         let limit = self.settings.attempt_limit?;
         if mode == Mode::Driver {
@@ -185,7 +187,7 @@ impl Taking {
     fn allowed(&self, span: &Span, run: &Run, has_failed_often: bool) -> usize {
         let Some(isolated_limit) = self.isolated else {
             let has_records = !self.ranges.is_empty();
-            return if has_failed_often && has_records { 0 } else { self.room(run) };
+            return if has_failed_often && has_records { 0 } else { self.records_left(run) };
         };
 
         let would_mix = match self.ranges.first() {
@@ -195,11 +197,11 @@ impl Taking {
         if would_mix {
             return 0;
         }
-        self.room(run).min(isolated_limit - self.records)
+        self.records_left(run).min(isolated_limit - self.records)
     }
 
     /// Returns how many records of a run may be added.
-    fn room(&self, run: &Run) -> usize {
+    fn records_left(&self, run: &Run) -> usize {
         let left = self.limits.max_records.saturating_sub(self.records);
         match self.limits.mode {
             Mode::Batches(_) if left > 0 || run.batch == self.batch => usize::MAX,
@@ -226,7 +228,7 @@ impl Taking {
     }
 }
 
-/// Whether a range follows another at once, and has the same history.
+/// Whether a range directly follows another, and has the same history.
 fn continues(before: &LockedRange, range: &LockedRange) -> bool {
     before.last + 1 == range.first && LockedRange { first: range.first, last: range.last, ..*before } == *range
 }

@@ -79,7 +79,8 @@ impl QueueState {
         }
     }
 
-    /// Returns the first of some offsets that is not below the start. As in Kafka, the others are settled without effect.
+    /// Returns the first offset from `first` on that is not below the queue's start. As in Kafka, settling earlier ones
+    /// has no effect.
     fn first_unfinished(&self, first: i64, last: i64) -> i64 {
         let start = self.window.all().next().map(|span| span.first).or(self.end).unwrap_or(0);
         let delayed = self.delayed.within(first..=last, 1);
@@ -141,7 +142,7 @@ impl QueueState {
         }
 
         // An earlier leader handed it out, and locks are not saved. The records before it stay unfinished.
-        let is_too_far = offset - end > count(self.room() + self.settings.window);
+        let is_too_far = offset - end > count(self.free_slots() + self.settings.window);
         let is_overfull = self.window.records() > 2 * self.settings.window;
         if is_too_far || is_overfull {
             return Err(not_held(offset));
