@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Counts the instructions that a node runs for each request, with callgrind: benches/instructions.py BINARY [BINARY ...]
+"""Counts the instructions that a node runs for each request, with callgrind: python3 -m benches.instructions BINARY [BINARY ...]
 
 The counts cover user space only, and hardly depend on what else the host does. The first binary also makes the load. Each request
 waits for the one before it, so that none shares a flush or a system call with another. The profiles are in target/instructions.
@@ -14,7 +13,7 @@ import sys
 import tempfile
 import time
 
-from launcher import Node
+from tests.harness.node import Node
 
 PROFILES = pathlib.Path(__file__).resolve().parent.parent / "target" / "instructions"
 SECONDS = 3

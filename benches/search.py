@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Measures a text search over HTTP, and what it costs a producer: `benches/search.py target/release/highwater`.
+"""Measures a text search over HTTP, and what it costs a producer: `python3 -m benches.search target/release/highwater`.
 
 Starts a node in a temporary directory, which needs 130 bytes for each record. Prints each figure beside its goal, and
 exits with 1 if one misses it.
@@ -21,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import launcher
+from tests.harness.node import Node
 
 PAIRS = 7
 # Records are written in blocks of this many. One of each block contains RARE, and none contains ABSENT.
@@ -29,7 +28,7 @@ BLOCK = 100_000
 RARE, ABSENT = "customer-077777", "customer-777777"
 
 
-class Node(launcher.Node):
+class SearchedNode(Node):
     @contextlib.contextmanager
     def search(self, text: str) -> Iterator[Iterator[tuple[str, dict[str, Any]]]]:
         """Starts a search, and yields its events. Disconnects at the end of the block."""
@@ -65,7 +64,7 @@ def events(response: http.client.HTTPResponse) -> Iterator[tuple[str, dict[str, 
             name = "record"
 
 
-def fill(node: Node, blocks: int, codec: str) -> None:
+def fill(node: SearchedNode, blocks: int, codec: str) -> None:
     def order(number: int) -> str:
         fields = {"id": number, "customer": f"customer-{number:06}", "price": number * 7919 % 50_000 / 100}
         return json.dumps({**fields, "status": "paid", "note": f"{number * 2654435761 % 2**64:016x}"}) + "\n"
@@ -83,14 +82,14 @@ def fill(node: Node, blocks: int, codec: str) -> None:
     os.sync()
 
 
-def first_match_seconds(node: Node) -> float:
+def first_match_seconds(node: SearchedNode) -> float:
     started = time.monotonic()
     with node.search(RARE) as found:
         next(name for name, _ in found if name == "record")
         return time.monotonic() - started
 
 
-def mb_per_cpu_second(node: Node, records: int) -> float:
+def mb_per_cpu_second(node: SearchedNode, records: int) -> float:
     before = node.cpu_seconds()
     with node.search(ABSENT) as found:
         *_, (_, end) = found
@@ -98,7 +97,7 @@ def mb_per_cpu_second(node: Node, records: int) -> float:
     return end["bytes"] / 1e6 / max(node.cpu_seconds() - before, 0.01)
 
 
-def cancel_seconds(node: Node) -> float:
+def cancel_seconds(node: SearchedNode) -> float:
     with node.search(ABSENT):
         time.sleep(0.02)
         if not node.is_searching():
@@ -109,7 +108,7 @@ def cancel_seconds(node: Node) -> float:
     return time.monotonic() - started
 
 
-def latency_ms(node: Node, seconds: int) -> dict[str, float]:
+def latency_ms(node: SearchedNode, seconds: int) -> dict[str, float]:
     """Writes 1,000 records a second with acks=all, each in its own request."""
     shape = ["--record-size", "1024", "--batch-size", "1024", "--rate", "1000/s", "--for", f"{seconds}s"]
     command = node.client_command("bench", "produce", "--json", *shape)
@@ -117,7 +116,7 @@ def latency_ms(node: Node, seconds: int) -> dict[str, float]:
     return {name: result[f"latency_ms_{name}"] for name in ("p50", "p99")}
 
 
-def latency_ms_while_searching(node: Node, seconds: int) -> dict[str, float]:
+def latency_ms_while_searching(node: SearchedNode, seconds: int) -> dict[str, float]:
     done = threading.Event()
 
     def search_again_and_again() -> None:
@@ -150,7 +149,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=3, help="run the producer this long, for each half of a pair")
     given = parser.parse_args()
     blocks = max(1, given.records // BLOCK)
-    with tempfile.TemporaryDirectory() as directory, Node(given.program, Path(directory), "log.level=warn").running() as node:
+    with tempfile.TemporaryDirectory() as directory, SearchedNode(given.program, Path(directory), "log.level=warn").running() as node:
         fill(node, blocks, given.codec)
         print(f"{blocks * BLOCK} records, codec {given.codec}; medians of {PAIRS}, with the range")
         met = [

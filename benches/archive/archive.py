@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Measures `highwater archive` on one core: `benches/archive/archive.py target/release/highwater [PART...]`.
+"""Measures `highwater archive` on one core: `python3 -m benches.archive.archive target/release/highwater [PART...]`.
 
 Each part fills a topic with orders in JSON, and archives it to a folder, with the value and six declared columns:
   one    one partition
@@ -23,7 +22,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from launcher import Node
+from tests.harness.node import Node
 
 MB, DAY_MS = 10**6, 86_400_000
 GOAL_MB_PER_SECOND, GOAL_MIB = 40, 512

@@ -6,9 +6,9 @@ import os
 import pathlib
 from collections.abc import Iterable
 
-import day_process
-from brokers import DATA, Broker
-from load import await_leaders, run
+from benches.compare import day_process
+from benches.compare.brokers import DATA, Broker
+from benches.compare.load import await_leaders, run
 
 TOPIC = "backlog"
 BUCKET = DATA / "bucket"

@@ -3,10 +3,10 @@
 import functools
 import math
 
-from backlog import Work
-from case import Case, Goal, fixed
-from day import USUAL_SHARE, Day, measure, surroundings
-from volume import Limits
+from benches.compare.backlog import Work
+from benches.compare.case import Case, Goal, fixed
+from benches.compare.day import USUAL_SHARE, Day, measure, surroundings
+from benches.compare.volume import Limits
 
 # By the number of nodes. One node has a gp3 volume of AWS. Three have a fifth of it each, so that a small host can fill their disks.
 LIMITS = {1: Limits(125e6, 3000, 0.001), 3: Limits(25e6, 600, 0.001)}

@@ -9,7 +9,8 @@ import signal
 import subprocess
 from collections.abc import Sequence
 
-from launcher import Node, Server, memory_kib, start_together
+from tests.harness.node import Node
+from tests.harness.process import Server, memory_kib, start_together
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent

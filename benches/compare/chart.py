@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Draws the chart of docs/reference/benchmarks.md from the figures of a comparison: benches/compare/chart.py RESULTS.json > CHART.svg
+"""Draws the chart of docs/reference/benchmarks.md from the figures of a comparison: python3 -m benches.compare.chart RESULTS.json > CHART.svg
 
 Each panel has its own scale, which begins at zero. A bar is a median, and the line on it is the range of the rounds.
 """
@@ -12,12 +11,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 from xml.sax.saxutils import escape
 
-import java_clients
-import many_clients
-import slow_disk
-from brokers import FLUSHED_KAFKA
-from case import CPU, MB_S, P99, Case, Results, Row
-from small_records import cases as small
+from benches.compare import java_clients, many_clients, slow_disk
+from benches.compare.brokers import FLUSHED_KAFKA
+from benches.compare.case import CPU, MB_S, P99, Case, Results, Row
+from benches.compare.small_records import cases as small
 
 
 class Panel(NamedTuple):

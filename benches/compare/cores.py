@@ -7,12 +7,10 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-import delay
-import threads
-import time_spent
-from brokers import DATA, Highwater
-from case import CPU, MB_S, P50, P99, Case, Figures, fixed, relative
-from load import measured, producers, run, single_records, topic
+from benches.compare import delay, threads, time_spent
+from benches.compare.brokers import DATA, Highwater
+from benches.compare.case import CPU, MB_S, P50, P99, Case, Figures, fixed, relative
+from benches.compare.load import measured, producers, run, single_records, topic
 
 PARTITIONS = 48
 FLOW_MBIT = 100

@@ -11,14 +11,12 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import backlog
-import day_process
-import volume
-from backlog import Work
-from brokers import Broker, Highwater, Kafka
-from case import Figures
-from load import await_leaders, create, profiled, run
-from slow_disk import directories, synced_bytes
+from benches.compare import backlog, day_process, volume
+from benches.compare.backlog import Work
+from benches.compare.brokers import Broker, Highwater, Kafka
+from benches.compare.case import Figures
+from benches.compare.load import await_leaders, create, profiled, run
+from benches.compare.slow_disk import directories, synced_bytes
 
 # As multiples of `--seconds`.
 DURATION = 5

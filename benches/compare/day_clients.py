@@ -16,8 +16,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from case import Figures
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
+
+from benches.compare.case import Figures
 
 # One such record fills a batch of 16 KiB.
 LARGE_VALUE = bytes(16_000)

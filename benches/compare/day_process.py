@@ -7,8 +7,8 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-from brokers import DATA, HERE
-from case import Figures
+from benches.compare.brokers import DATA, ROOT
+from benches.compare.case import Figures
 
 LIBRARY_VERSION = "2.16.2"
 LIBRARY = DATA / f"confluent-kafka-{LIBRARY_VERSION}-{sys.implementation.cache_tag}"
@@ -23,8 +23,8 @@ def install() -> None:
 
 @contextlib.contextmanager
 def started(role: str, **arguments: object) -> Iterator[subprocess.Popen[str]]:
-    command = [sys.executable, str(HERE / "day_clients.py"), role, json.dumps(arguments)]
-    environment = os.environ | {"PYTHONPATH": str(LIBRARY)}
+    command = [sys.executable, "-m", "benches.compare.day_clients", role, json.dumps(arguments)]
+    environment = os.environ | {"PYTHONPATH": f"{LIBRARY}:{ROOT}"}
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as client:
         try:
             yield client

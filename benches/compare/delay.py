@@ -12,10 +12,10 @@ import time
 import urllib.request
 from collections.abc import Iterator
 
-from brokers import DATA, Build, Highwater
-from case import MB_S, P50, P99, Case, Figures, Goal, relative
-from headline import REPLICATED
-from load import profiled, run, single_records
+from benches.compare.brokers import DATA, Build, Highwater
+from benches.compare.case import MB_S, P50, P99, Case, Figures, Goal, relative
+from benches.compare.headline import REPLICATED
+from benches.compare.load import profiled, run, single_records
 
 # In each direction.
 DELAY_US = 1000

@@ -3,15 +3,10 @@
 import functools
 import statistics
 
-import bad_days
-import java_clients
-import many_clients
-import one_node
-import slow_disk
-import three_nodes
-from brokers import Broker, Highwater, Kafka
-from case import CPU, MB_S, P50, P99, Case, Figures, Goal, Row, relative
-from load import idle_mib, measured, producers, single_records, stream
+from benches.compare import bad_days, java_clients, many_clients, one_node, slow_disk, three_nodes
+from benches.compare.brokers import Broker, Highwater, Kafka
+from benches.compare.case import CPU, MB_S, P50, P99, Case, Figures, Goal, Row, relative
+from benches.compare.load import idle_mib, measured, producers, single_records, stream
 
 # A start of Highwater takes milliseconds, so each run is the median of several.
 STARTS = 7

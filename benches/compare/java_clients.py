@@ -8,9 +8,9 @@ import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from brokers import HERE, ROOT, TARGET, Broker
-from case import CPU, MB_S, P50, P99, Case, Figures, relative
-from load import measured, profiled, topic
+from benches.compare.brokers import HERE, ROOT, TARGET, Broker
+from benches.compare.case import CPU, MB_S, P50, P99, Case, Figures, relative
+from benches.compare.load import measured, profiled, topic
 
 JARS = TARGET / "kafka" / "tools"
 # The options that Apache's scripts give to these tools.

@@ -4,8 +4,8 @@ import json
 import shutil
 import subprocess
 
-from brokers import DATA, FIRST_PORT, HERE, Process
-from launcher import Server
+from benches.compare.brokers import DATA, FIRST_PORT, HERE, Process
+from tests.harness.process import Server
 
 PROGRAM = DATA / "nats-server"
 

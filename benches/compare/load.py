@@ -6,9 +6,9 @@ import subprocess
 import sys
 import time
 
-import time_spent
-from brokers import Broker, Build, Ceiling
-from case import Figures
+from benches.compare import time_spent
+from benches.compare.brokers import Broker, Build, Ceiling
+from benches.compare.case import Figures
 
 BATCH_HEADER_BYTES = 61
 # With a value of 1 KiB.

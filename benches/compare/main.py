@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Compares Highwater with Apache Kafka and with the ceiling of this host, under the same load, and prints medians with their ranges.
 
   run          all rows of docs/reference/benchmarks.md (headline.py) and docs/internals/ceilings.md, in about 90 minutes
@@ -36,28 +35,30 @@ import sys
 import time
 from collections.abc import Generator
 
-import bad_days
-import chart
-import cores
-import day_process
-import delay
-import headline
-import java_clients
-import many_clients
-import memory
-import network
-import one_node
-import report
-import three_nodes
-import transactions
-import volume
-from brokers import DATA, FLUSHED_KAFKA, ROOT, TLS, Build, Kafka
-from case import Case
-from jetstream import FlushedNats, Nats
-from rounds import Options, Rounds
-from small_records import cases as small_cases
-from small_records import servers as small_servers
-from small_records import tables as small_tables
+from benches.compare import (
+    bad_days,
+    chart,
+    cores,
+    day_process,
+    delay,
+    headline,
+    java_clients,
+    many_clients,
+    memory,
+    network,
+    one_node,
+    report,
+    three_nodes,
+    transactions,
+    volume,
+)
+from benches.compare.brokers import DATA, FLUSHED_KAFKA, ROOT, TLS, Build, Kafka
+from benches.compare.case import Case
+from benches.compare.jetstream import FlushedNats, Nats
+from benches.compare.rounds import Options, Rounds
+from benches.compare.small_records import cases as small_cases
+from benches.compare.small_records import servers as small_servers
+from benches.compare.small_records import tables as small_tables
 
 ROUNDS = 3
 OTHER_SERVERS = [Kafka.name, FLUSHED_KAFKA, "ceiling", Nats.name, FlushedNats.name]
@@ -65,8 +66,8 @@ REST = [case._replace(has_before=True) for module in (one_node, many_clients, th
 REST += [delay.CASE, *delay.RATES, *cores.CASES]
 # The benchmarks that print tables of their own. Each takes the binary as its argument.
 SCRIPTS = [
-    "benches/compare/queues.py", "benches/compare/queue_memory.py", "benches/compare/registry.py", "benches/compare/mirror.py",
-    "benches/search.py", "benches/tiering/tiering.py", "benches/archive/archive.py",
+    "benches.compare.queues", "benches.compare.queue_memory", "benches.compare.registry", "benches.compare.mirror",
+    "benches.search", "benches.tiering.tiering", "benches.archive.archive",
 ]  # fmt: skip
 
 
@@ -84,7 +85,7 @@ def positive(text: str) -> int:
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser("run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--rest", action="store_true", help="run the other cases, and the benchmarks that are scripts of their own")
     add("--only", metavar="REGEX", default="", help="run only cases whose `NAME [FLUSH MODE]` matches, also those of --rest")
@@ -141,11 +142,11 @@ def prepare(given: argparse.Namespace, cases: list[Case], scripts: list[str]) ->
         day_process.install()
 
 
-def run_script(path: str) -> bool:
+def run_script(module: str) -> bool:
     """Returns whether it succeeded."""
-    print(f"{path}:\n", flush=True)
-    status = subprocess.run([sys.executable, ROOT / path, Build.program("highwater")], cwd=ROOT).returncode
-    print(f"{path} failed with exit status {status}\n" if status else "", flush=True)
+    print(f"{module}:\n", flush=True)
+    status = subprocess.run([sys.executable, "-m", module, Build.program("highwater")], cwd=ROOT).returncode
+    print(f"{module} failed with exit status {status}\n" if status else "", flush=True)
     return status == 0
 
 
@@ -225,7 +226,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     prepare(given, cases, scripts)
     # The scripts come first, because they need all memory and download what they use.
-    successes = [run_script(path) for path in scripts]
+    successes = [run_script(module) for module in scripts]
     if cases:
         successes.append(run_cases(given, cases))
     return 0 if all(successes) else 1

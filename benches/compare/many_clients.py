@@ -2,9 +2,9 @@
 
 import json
 
-from brokers import Broker, Ceiling
-from case import P50, P99, Case, fixed
-from load import create, run
+from benches.compare.brokers import Broker, Ceiling
+from benches.compare.case import P50, P99, Case, fixed
+from benches.compare.load import create, run
 
 # As a multiple of `--seconds`, so that a run meets the background work of a broker.
 DURATION = 2

@@ -9,7 +9,7 @@ import mmap
 import os
 import pathlib
 
-from brokers import DATA
+from benches.compare.brokers import DATA
 
 MIB = 1 << 20
 # Reading a hole fills the page cache, and needs no disk space.

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Measures `highwater mirror` beside MirrorMaker 2: `benches/compare/mirror.py target/release/highwater [PART...]`.
+"""Measures `highwater mirror` beside MirrorMaker 2: `python3 -m benches.compare.mirror target/release/highwater [PART...]`.
 
 Both copy a topic from one node of Apache Kafka into one node of Highwater, which flushes before it acknowledges:
   catch-up  12 partitions that are full already, against producers that write to the same node directly
@@ -22,9 +21,9 @@ import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from brokers import DATA, FIRST_PORT, HERE, TARGET, Broker, Build, Highwater, Kafka
-from launcher import memory_kib
-from load import create, run, stream
+from benches.compare.brokers import DATA, FIRST_PORT, HERE, TARGET, Broker, Build, Highwater, Kafka
+from benches.compare.load import create, run, stream
+from tests.harness.process import memory_kib
 
 TOPIC = "bench"
 GOAL_PERCENT, GOAL_P99_MS = 80, 100

@@ -6,10 +6,10 @@ import shutil
 import subprocess
 import time
 
-import memory
-from brokers import DATA, Ceiling
-from case import CPU, MB_S, P50, Case
-from load import WARM_UP_S, bare, create, duration, measured, produce, read, stream, write
+from benches.compare import memory
+from benches.compare.brokers import DATA, Ceiling
+from benches.compare.case import CPU, MB_S, P50, Case
+from benches.compare.load import WARM_UP_S, bare, create, duration, measured, produce, read, stream, write
 
 
 def fetch(size):

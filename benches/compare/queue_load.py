@@ -6,8 +6,8 @@ import socket
 import subprocess
 import sys
 
-from brokers import DATA, HERE, Broker, Build
-from load import run
+from benches.compare.brokers import DATA, HERE, Broker, Build
+from benches.compare.load import run
 
 PROGRAM = DATA / "share_load"
 Figures = dict[str, float]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures the memory of two nodes at the same time, and prints a table.
 
 The first node has a backlog, which a share group works off, and then a subscription. On the second, records keep coming for a
@@ -13,9 +12,9 @@ import subprocess
 import time
 from collections.abc import Callable
 
-from brokers import DATA, Build, Highwater
-from load import create, run
-from queue_load import finish, load, prepare, start, subscribe
+from benches.compare.brokers import DATA, Build, Highwater
+from benches.compare.load import create, run
+from benches.compare.queue_load import finish, load, prepare, start, subscribe
 
 RECORD_BYTES = 100
 SAMPLE_S = 0.2

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures Kafka's own share consumer on this build, an older one and Kafka, and push on the two builds. They take turns."""
 
 import argparse
@@ -8,10 +7,10 @@ import socket
 import statistics
 from collections import defaultdict
 
-from brokers import Before, Broker, Build, Highwater, Kafka
-from java_clients import fetch_jars, tool
-from load import create, run
-from queue_load import finish, load, prepare, start
+from benches.compare.brokers import Before, Broker, Build, Highwater, Kafka
+from benches.compare.java_clients import fetch_jars, tool
+from benches.compare.load import create, run
+from benches.compare.queue_load import finish, load, prepare, start
 
 TOPIC = "jobs"
 

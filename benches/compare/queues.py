@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Compares Highwater's queues with the share groups of Apache Kafka, measures push subscriptions, and prints a table.
 
 Both brokers have their defaults: Highwater flushes an acknowledgement before it confirms it, and Kafka does not. Each starts from
@@ -16,9 +15,9 @@ import time
 import urllib.request
 from collections.abc import Iterator
 
-from brokers import Broker, Highwater, Kafka
-from load import create
-from queue_load import Figures, load, prepare, subscribe
+from benches.compare.brokers import Broker, Highwater, Kafka
+from benches.compare.load import create
+from benches.compare.queue_load import Figures, load, prepare, subscribe
 
 # A JVM needs longer to compile its hot code. These are multiples of --seconds.
 WARM_UP = {"highwater": 0.2, "kafka": 2}

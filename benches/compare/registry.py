@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures the schema registry: with many versions stored, and what validation costs a produce. Prints a table."""
 
 import argparse
@@ -11,8 +10,8 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 
-from brokers import DATA, Build, Highwater
-from load import bench, create, run
+from benches.compare.brokers import DATA, Build, Highwater
+from benches.compare.load import bench, create, run
 
 VERSIONS_OF_A_SUBJECT = 10
 SAMPLES = 500

@@ -4,9 +4,9 @@ import math
 import statistics
 from collections.abc import Iterator
 
-from brokers import FLUSHED_KAFKA
-from case import Row, medians
-from rounds import Rounds
+from benches.compare.brokers import FLUSHED_KAFKA
+from benches.compare.case import Row, medians
+from benches.compare.rounds import Rounds
 
 # The heading of each server's column, and of the column that compares Highwater with it.
 HEADINGS = {

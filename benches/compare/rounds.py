@@ -8,10 +8,9 @@ import time
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-import memory
-import threads
-from brokers import FLUSHED_KAFKA, Before, Ceiling, Highwater, Kafka
-from case import Case, Figures, Results
+from benches.compare import memory, threads
+from benches.compare.brokers import FLUSHED_KAFKA, Before, Ceiling, Highwater, Kafka
+from benches.compare.case import Case, Figures, Results
 
 # The default heap of Kafka. The page cache has the same size with any number of its nodes.
 KAFKA_GIB = 1

@@ -14,9 +14,9 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from brokers import DATA, HERE, Broker, Ceiling, Highwater
-from case import MB_S, Case, Figures, Goal, fixed, relative
-from load import measured, run, topic
+from benches.compare.brokers import DATA, HERE, Broker, Ceiling, Highwater
+from benches.compare.case import MB_S, Case, Figures, Goal, fixed, relative
+from benches.compare.load import measured, run, topic
 
 DISK_MB_S = 125
 DELAY_MS = 1

@@ -6,9 +6,9 @@ import signal
 import subprocess
 import time
 
-from brokers import Build
-from case import Case
-from load import idle_partitions, run
+from benches.compare.brokers import Build
+from benches.compare.case import Case
+from benches.compare.load import idle_partitions, run
 
 
 def leader_killed(broker, name):

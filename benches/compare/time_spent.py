@@ -6,7 +6,7 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from brokers import DATA
+from benches.compare.brokers import DATA
 
 SAMPLES = DATA / "perf.data"
 # The broker's work, by parts of function names in the call stack. The first kind that matches counts.

@@ -6,9 +6,9 @@ that write the same records, and wait for their acknowledgements after each MiB.
 
 import json
 
-from brokers import Broker
-from case import Case
-from load import create, run
+from benches.compare.brokers import Broker
+from benches.compare.case import Case
+from benches.compare.load import create, run
 
 PARTITIONS = 3
 # Three JVMs need this long to compile their hot code.

@@ -9,8 +9,8 @@ import subprocess
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from brokers import DATA, HERE, ROOT
-from slow_disk import SIZE, script
+from benches.compare.brokers import DATA, HERE, ROOT
+from benches.compare.slow_disk import SIZE, script
 
 PROGRAM = DATA / "volume"
 PACKAGES = ["fuse3=3.14.0-4", "libfuse3-dev=3.14.0-4"]

@@ -12,10 +12,10 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-import clients
-from clients import HOST, MODEST_HOST, Http, Kafka
-from kafka_encoding import array, batch, sized, text
-from node import Node
+from benches.sharing import clients
+from benches.sharing.clients import HOST, MODEST_HOST, Http, Kafka
+from benches.sharing.node import SharedNode
+from tests.harness.kafka_encoding import array, batch, sized, text
 
 SMALL = batch([b"job"])
 TIERED = {"remote.storage.enable": "true", "local.retention.bytes": "0", "segment.bytes": str(5 << 20)}
@@ -39,13 +39,13 @@ def words(count: int) -> list[bytes]:
     return [os.urandom(500).hex().encode() for _ in range(count)]
 
 
-def two_topics(node: Node, partitions: int = 1, settings: dict[str, str] | None = None) -> Kafka:
-    kafka = Kafka(node.kafka, MODEST_HOST)
+def two_topics(node: SharedNode, partitions: int = 1, settings: dict[str, str] | None = None) -> Kafka:
+    kafka = Kafka(node.kafka_port, MODEST_HOST)
     kafka.create(["greedy", "modest"], partitions, settings)
     return kafka
 
 
-def compressed_topics(node: Node) -> Kafka:
+def compressed_topics(node: SharedNode) -> Kafka:
     """Gives the greedy caller 400 MB of records, and the modest one 20 kB."""
     kafka = two_topics(node)
     large = batch(words(10) * 400, is_compressed=True)
@@ -55,33 +55,33 @@ def compressed_topics(node: Node) -> Kafka:
     return kafka
 
 
-def work(node: Node, topic: str, outcome: str, most: int) -> None:
-    caller = Http(node.http)
+def work(node: SharedNode, topic: str, outcome: str, most: int) -> None:
+    caller = Http(node.http_port)
     records = caller.json(f"/v1/queues/{topic}/receive", {"topics": [topic], "max": most, "wait_ms": 30_000})["records"]
     caller.read(f"/v1/queues/{topic}/settle", {outcome: [record["receipt"] for record in records]})
 
 
-def requests(node: Node) -> Case:
+def requests(node: SharedNode) -> Case:
     kafka = two_topics(node)
     records = batch(words(200))
     start = struct.pack(">i", 90 << 20) + bytes(7 << 20)
 
     def greedy() -> None:
-        connection = Kafka(node.kafka)
+        connection = Kafka(node.kafka_port)
         connection.socket.sendall(start)
         connection.socket.recv(1)
 
     return Case("request_bytes wide_buffers", "40 unfinished requests of 7 MiB", 40, greedy, lambda: kafka.produce("modest", records))
 
 
-def responses(node: Node) -> Case:
-    kafka = Kafka(node.kafka, MODEST_HOST)
+def responses(node: SharedNode) -> Case:
+    kafka = Kafka(node.kafka_port, MODEST_HOST)
     names = [f"topic-{number}" for number in range(1000)]
     kafka.create(names)
     settings = array(b"\2" + text(name) + struct.pack(">i", -1) for name in names) + b"\1\1"
 
     def greedy() -> None:
-        connection = Kafka(node.kafka)
+        connection = Kafka(node.kafka_port)
         for _ in range(3):
             connection.send(clients.DESCRIBE_CONFIGS, 3, settings)
         time.sleep(STALL)
@@ -92,29 +92,29 @@ def responses(node: Node) -> Case:
     return Case("response_bytes broad_request_threads", "200 clients do not read the settings of 1,000 topics", 200, greedy, modest)
 
 
-def batches(node: Node) -> Case:
+def batches(node: SharedNode) -> Case:
     kafka = two_topics(node, settings={"compression.type": "gzip"})
     large = batch(words(900))
 
     def greedy() -> None:
-        Kafka(node.kafka).produce("greedy", large)
+        Kafka(node.kafka_port).produce("greedy", large)
 
     return Case("batch_threads batch_work_bytes", "32 producers have 900 kB compressed", 32, greedy, lambda: kafka.produce("modest", SMALL))
 
 
-def disk(node: Node) -> Case:
+def disk(node: SharedNode) -> Case:
     kafka = compressed_topics(node)
 
     def find_time(client: Kafka, topic: str) -> None:
         client.call(clients.LIST_OFFSETS, 1, struct.pack(">i", -1) + array([text(topic) + array([struct.pack(">iq", 0, 1)])]))
 
     def greedy() -> None:
-        find_time(Kafka(node.kafka), "greedy")
+        find_time(Kafka(node.kafka_port), "greedy")
 
     return Case("disk_read_bytes", "64 searches by time in batches of 4 MB", 64, greedy, lambda: find_time(kafka, "modest"))
 
 
-def bucket(node: Node) -> Case:
+def bucket(node: SharedNode) -> Case:
     partitions = 48
     kafka = two_topics(node, partitions, TIERED)
     records = batch(words(100))
@@ -128,13 +128,13 @@ def bucket(node: Node) -> Case:
         work(node, "greedy", "done", 1)
 
     def modest() -> None:
-        Http(node.http).read(f"/v1/topics/modest/partitions/{next(turns)}/records/0/value")
+        Http(node.http_port).read(f"/v1/topics/modest/partitions/{next(turns)}/records/0/value")
 
     # Each read keeps a block of 5 MiB for 5 s, so a quicker reader would fill its own share.
     return Case("bucket_cache_bytes bucket_downloads bucket_copy_bytes", "a worker on 48 tiered partitions", 1, greedy, modest, pause=0.6)
 
 
-def letters(node: Node) -> Case:
+def letters(node: SharedNode) -> Case:
     kafka = two_topics(node, 64)
     kafka.create(["dlq.greedy", "dlq.modest"], 1, {"errors.deadletterqueue.group.enable": "true"})
     for group in ["greedy", "modest"]:
@@ -145,19 +145,19 @@ def letters(node: Node) -> Case:
     def modest() -> None:
         kafka.produce("modest", SMALL)
         work(node, "modest", "reject", 1)
-        Http(node.http).read(f"/v1/topics/dlq.modest/partitions/0/records?from={next(offsets)}&wait_ms=30000")
+        Http(node.http_port).read(f"/v1/topics/dlq.modest/partitions/0/records?from={next(offsets)}&wait_ms=30000")
 
     return Case("dead_letter_writes", "4 workers reject all of 64 partitions", 4, lambda: work(node, "greedy", "reject", 1000), modest)
 
 
-def new_groups(node: Node) -> Case:
-    kafka = Kafka(node.kafka, MODEST_HOST)
+def new_groups(node: SharedNode) -> Case:
+    kafka = Kafka(node.kafka_port, MODEST_HOST)
     kafka.create(["greedy"], 500, None)
     kafka.create(["modest"], 1, None)
     numbers = itertools.count()
 
     def greedy() -> None:
-        Http(node.http).read(f"/v1/queues/greedy-{next(numbers) % 200}/receive", {"topics": ["greedy"], "wait_ms": 1000})
+        Http(node.http_port).read(f"/v1/queues/greedy-{next(numbers) % 200}/receive", {"topics": ["greedy"], "wait_ms": 1000})
 
     def modest() -> None:
         kafka.produce("modest", SMALL)
@@ -166,66 +166,66 @@ def new_groups(node: Node) -> Case:
     return Case("queue_looks", "200 new groups on 500 partitions", 200, greedy, modest)
 
 
-def schemas(node: Node) -> Case:
+def schemas(node: SharedNode) -> Case:
     fields = "".join(f"string field_number_{number} = {number}; " for number in range(1, 21))
     large = 'syntax = "proto3";' + "".join(f"message M{number} {{ {fields}}}" for number in range(700))
     numbers = itertools.count()
 
     def greedy() -> None:
-        Http(node.http).read(f"/compatibility/subjects/large-{next(numbers)}/versions", {"schema": large, "schemaType": "PROTOBUF"})
+        Http(node.http_port).read(f"/compatibility/subjects/large-{next(numbers)}/versions", {"schema": large, "schemaType": "PROTOBUF"})
 
     def modest() -> None:
-        Http(node.http).read(f"/subjects/small-{next(numbers)}/versions", {"schema": '"string"'})
+        Http(node.http_port).read(f"/subjects/small-{next(numbers)}/versions", {"schema": '"string"'})
 
     return Case("schema_threads", "24 callers test schemas of 400 kB", 24, greedy, modest)
 
 
-def read_modestly(node: Node) -> Callable[[], object]:
-    return lambda: Http(node.http).read("/v1/topics/modest/partitions/0/records")
+def read_modestly(node: SharedNode) -> Callable[[], object]:
+    return lambda: Http(node.http_port).read("/v1/topics/modest/partitions/0/records")
 
 
-def stall(node: Node, path: str) -> None:
-    caller = Http(node.http)
+def stall(node: SharedNode, path: str) -> None:
+    caller = Http(node.http_port)
     with caller.begin(path):
         time.sleep(STALL)
 
 
-def answers(node: Node) -> Case:
+def answers(node: SharedNode) -> Case:
     compressed_topics(node)
     for number in range(15):
         schema = {"type": "record", "name": f"R{number}", "fields": [], "doc": "x" * 1_000_000}
-        Http(node.http).read(f"/subjects/s{number}/versions", {"schema": json.dumps(schema)})
+        Http(node.http_port).read(f"/subjects/s{number}/versions", {"schema": json.dumps(schema)})
     return Case("http_bytes", "200 callers do not read 15 MB of schemas", 200, lambda: stall(node, "/schemas"), read_modestly(node))
 
 
-def decoding(node: Node) -> Case:
+def decoding(node: SharedNode) -> Case:
     compressed_topics(node)
 
     def greedy() -> None:
-        Http(node.http).read("/v1/topics/greedy/partitions/0/records?text=absent")
+        Http(node.http_port).read("/v1/topics/greedy/partitions/0/records?text=absent")
 
     return Case("http_decoding_threads", "32 reads filter compressed records", 32, greedy, read_modestly(node))
 
 
-def tails(node: Node) -> Case:
+def tails(node: SharedNode) -> Case:
     two_topics(node)
 
     def greedy() -> None:
-        Http(node.http).read("/v1/tail?topic=greedy")
+        Http(node.http_port).read("/v1/tail?topic=greedy")
 
-    return Case("tails", "1,010 tails", 1010, greedy, lambda: Http(node.http).begin("/v1/tail?topic=modest").close())
+    return Case("tails", "1,010 tails", 1010, greedy, lambda: Http(node.http_port).begin("/v1/tail?topic=modest").close())
 
 
-def searches(node: Node) -> Case:
+def searches(node: SharedNode) -> Case:
     compressed_topics(node)
 
     def search(topic: str) -> None:
-        Http(node.http).read(f"/v1/topics/{topic}/search?text=absent")
+        Http(node.http_port).read(f"/v1/topics/{topic}/search?text=absent")
 
     return Case("searches search_threads", "20 searches of 400 MB", 20, lambda: search("greedy"), lambda: search("modest"))
 
 
-def push_modestly(node: Node, kafka: Kafka) -> Callable[[], object]:
+def push_modestly(node: SharedNode, kafka: Kafka) -> Callable[[], object]:
     """Returns a function that produces a record, and waits until it is pushed."""
     arrivals: queue.Queue[bytes] = queue.Queue()
 
@@ -247,7 +247,7 @@ def push_modestly(node: Node, kafka: Kafka) -> Callable[[], object]:
     return modest
 
 
-def push(node: Node) -> Case:
+def push(node: SharedNode) -> Case:
     kafka = two_topics(node, 4)
     silent = socket.create_server((HOST, 0), backlog=2000)
     for number in range(40):
@@ -257,17 +257,17 @@ def push(node: Node) -> Case:
 
     def greedy() -> None:
         with silent:
-            Kafka(node.kafka).produce("greedy", records, 4)
+            Kafka(node.kafka_port).produce("greedy", records, 4)
             time.sleep(STALL)
 
     resources = "push_requests push_request_bytes push_waiting_bytes"
     return Case(resources, "40 subscriptions of an endpoint that hangs", 1, greedy, push_modestly(node, kafka))
 
 
-def filters(node: Node) -> Case:
+def filters(node: SharedNode) -> Case:
     kafka = compressed_topics(node)
     numbers = itertools.count()
-    options = ["--topic", "greedy", "--url", f"http://{HOST}:{node.login}/", "--set", "start=earliest", "--set", "filter.text=absent"]
+    options = ["--topic", "greedy", "--url", f"http://{HOST}:{node.login_port}/", "--set", "start=earliest", "--set", "filter.text=absent"]
 
     def greedy() -> None:
         node.run("subscription", "create", f"greedy-{next(numbers)}", *options)
@@ -276,22 +276,22 @@ def filters(node: Node) -> Case:
     return Case("push_threads push_read_bytes", "20 subscriptions filter 400 MB each", 20, greedy, push_modestly(node, kafka))
 
 
-def passwords(node: Node) -> Case:
+def passwords(node: SharedNode) -> Case:
     """A right password is remembered, so the modest one is wrong, too."""
 
     def log_in(host: str) -> None:
-        kafka = Kafka(node.login, host)
+        kafka = Kafka(node.login_port, host)
         kafka.call(clients.SASL_HANDSHAKE, 1, text("PLAIN"))
         kafka.call(clients.SASL_AUTHENTICATE, 0, sized(b"\0ann\0guess"))
 
     return Case("password_threads", "32 clients guess passwords", 32, lambda: log_in(HOST), lambda: log_in(MODEST_HOST))
 
 
-def metrics(node: Node) -> Case:
+def metrics(node: SharedNode) -> Case:
     two_topics(node, 250)
 
     def scrape(host: str) -> None:
-        Http(node.http, host).read("/metrics")
+        Http(node.http_port, host).read("/metrics")
 
     return Case("metrics_pages metrics_threads probe_bytes", "64 scrapers of 500 partitions", 64, lambda: scrape(HOST), lambda: scrape(MODEST_HOST))
 

@@ -7,7 +7,7 @@ import struct
 from collections.abc import Iterable
 from typing import Any
 
-from kafka_encoding import array, sized, text
+from tests.harness.kafka_encoding import array, sized, text
 
 HOST = "127.0.0.1"
 # The modest caller comes from another address, as it would from another host.

@@ -2,41 +2,34 @@
 
 import contextlib
 import os
-import subprocess
 import tempfile
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 
-import launcher
-from clients import HOST, Http
-from memory_cgroup import cgroup, inside
+from benches.sharing.clients import HOST
+from tests.harness.cgroup import cgroup, inside
+from tests.harness.node import Node
+from tests.harness.ports import free_port
+from tests.harness.process import memory_kib
 
 MEMORY_BYTES = 1 << 30
 
 
-@dataclass
-class Node:
-    server: launcher.Node
-    kafka: int
-    http: int
-    login: int
+class SharedNode(Node):
+    """A node with the numbers of its ports: for Kafka's protocol, for HTTP, and for Kafka's protocol with a login."""
 
-    def run(self, *arguments: str) -> None:
-        subprocess.run(self.server.client_command(*arguments), check=True, capture_output=True)
-
-    def metric(self, start: str) -> float:
-        lines = Http(self.http).read("/metrics").decode().splitlines()
-        return sum(float(line.split()[-1]) for line in lines if line.startswith(start))
+    kafka_port: int
+    http_port: int
+    login_port: int
 
     def peak_mib(self) -> int:
-        return launcher.memory_kib(self.server.pid, "VmHWM") // 1024
+        return memory_kib(self.pid, "VmHWM") // 1024
 
 
 @contextlib.contextmanager
-def started(binary: Path, has_logins: bool) -> Iterator[Node]:
+def started(binary: Path, has_logins: bool) -> Iterator[SharedNode]:
     with tempfile.TemporaryDirectory() as folder, cgroup(f"highwater-sharing-{os.getpid()}", MEMORY_BYTES) as group:
-        kafka, http, login = launcher.free_port(), launcher.free_port(), launcher.free_port()
+        kafka, http, login = free_port(), free_port(), free_port()
         Path(folder, "bucket").mkdir()
         listeners = f"PLAINTEXT://{HOST}:{kafka}" + (f",SASL_PLAINTEXT://{HOST}:{login}" if has_logins else "")
         settings = [f"listeners={listeners}", "log.retention.check.interval.ms=1000"]
@@ -44,6 +37,7 @@ def started(binary: Path, has_logins: bool) -> Iterator[Node]:
         flags = ["--bucket", f"file://{folder}/bucket", "--push-allow", f"{HOST}:*"]
 
         data, log = Path(folder, "data"), Path(folder, "log")
-        server = launcher.Node(binary, data, *settings, flags=flags, kafka=None, http=f"{HOST}:{http}", wrapper=inside(group), log=log)
+        server = SharedNode(binary, data, *settings, flags=flags, kafka=None, http=f"{HOST}:{http}", wrapper=inside(group), log=log)
+        server.kafka_port, server.http_port, server.login_port = kafka, http, login
         with server.running():
-            yield Node(server, kafka, http, login)
+            yield server

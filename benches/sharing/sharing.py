@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs a greedy caller for each resource that callers share, and times a modest caller and a plain producer beside it.
 
 Each case has a new node with a limit of 1 GiB. Needs root for that, and 2 GB of disk space.
@@ -15,9 +14,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import CASES, SMALL, Case, passwords
-from clients import MODEST_HOST, Kafka, Refused
-from node import started
+from benches.sharing.cases import CASES, SMALL, Case, passwords
+from benches.sharing.clients import MODEST_HOST, Kafka, Refused
+from benches.sharing.node import started
 
 # In seconds: the head start of the greedy caller, and the pauses of the others.
 HEAD_START = 3
@@ -66,7 +65,7 @@ def main() -> None:
             continue
         with started(given.binary.resolve(), has_logins=prepare is passwords) as node:
             case = prepare(node)
-            times = measure(case, Kafka(node.kafka, MODEST_HOST), given.seconds)
+            times = measure(case, Kafka(node.kafka_port, MODEST_HOST), given.seconds)
             resources = ", ".join(f"`{name}`" for name in case.resources.split())
             print("|", " | ".join([resources, case.description, *(f"{ms:.1f}" for ms in times), str(node.peak_mib())]), "|", flush=True)
 

@@ -11,28 +11,21 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import launcher
+from tests.harness.node import Node
+from tests.harness.process import memory_kib
+from tests.harness.wait import wait_for
 
 KEY, SECRET, BUCKET = "bench-key", "bench-secret", "bench"
 # The benchmark has a network namespace of its own, so all ports are free.
 MINIO_PORT, PROXY_PORT = 9000, 9001
-
-
-def wait_until(what: str, holds: Callable[[], bool], seconds: float = 120) -> None:
-    deadline = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > deadline:
-            sys.exit(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
 
 
 class BareClient:
@@ -95,7 +88,7 @@ def minio(program: str, directory: Path) -> Iterator[None]:
     variables = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_BROWSER": "off", "MINIO_UPDATE": "off", "HOME": str(directory)}
     command = [program, "server", "--quiet", "--address", f"127.0.0.1:{MINIO_PORT}", str(directory / "minio")]
     with running(command, env={"PATH": os.defpath, **variables}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
-        wait_until("MinIO creates a bucket", creates_bucket)
+        wait_for("MinIO creates a bucket", creates_bucket)
         yield
 
 
@@ -138,24 +131,18 @@ class Proxy:
         os.close(writer)
 
 
-class Node(launcher.Node):
-    def run(self, *arguments: str) -> Any:
+class TieringNode(Node):
+    def run_json(self, *arguments: str) -> Any:
         """Runs a command, and returns the last object that it has printed."""
-        done = subprocess.run(self.client_command(*arguments, "--json"), capture_output=True)
-        if done.returncode:
-            sys.exit(f"highwater {' '.join(arguments)}: {done.stderr.decode()}")
-        return json.loads(done.stdout.splitlines()[-1]) if done.stdout else None
-
-    def metric(self, name: str) -> float:
-        with urllib.request.urlopen(f"http://{self.http}/metrics") as page:
-            return next(float(line.split()[1]) for line in page if line.startswith(f"{name} ".encode()))
+        lines = self.run(*arguments, "--json", timeout_s=None).splitlines()
+        return json.loads(lines[-1]) if lines else None
 
     def peak_mib(self) -> float:
-        return launcher.memory_kib(self.pid, "VmHWM") / 1024
+        return memory_kib(self.pid, "VmHWM") / 1024
 
     @functools.cached_property
     def tiered_log(self) -> Path:
-        return self.directory / "logs" / f"{self.run('topic', 'describe', 'tiered')['id']}-0"
+        return self.directory / "logs" / f"{self.run_json('topic', 'describe', 'tiered')['id']}-0"
 
     def local_bytes(self) -> int:
         """Returns the size of the files of the topic `tiered`."""
@@ -166,11 +153,11 @@ class Node(launcher.Node):
         return total
 
 
-def node(program: str, directory: Path, *flags: str, port: int = MINIO_PORT) -> contextlib.AbstractContextManager[Node]:
+def node(program: str, directory: Path, *flags: str, port: int = MINIO_PORT) -> contextlib.AbstractContextManager[TieringNode]:
     settings = [f"remote.endpoint=http://127.0.0.1:{port}", "log.level=warn", "log.retention.check.interval.ms=500"]
     arguments = ["--bucket", f"s3://{BUCKET}", *(f"-D{setting}" for setting in settings), *flags]
     keys = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
-    return Node(program, directory, flags=arguments, env=keys).running(end=signal.SIGTERM)
+    return TieringNode(program, directory, flags=arguments, env=keys).running(end=signal.SIGTERM)
 
 
 @contextlib.contextmanager

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Measures tiered storage against MinIO: `benches/tiering/tiering.py target/release/highwater [PART...]`.
+"""Measures tiered storage against MinIO: `python3 -m benches.tiering.tiering target/release/highwater [PART...]`.
 
 The parts:
   through  writes ten times as much as the node's disk holds, reads every record back, and watches the node's memory
@@ -28,8 +27,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import servers
-from servers import BareClient, Node, wait_until
+from benches.tiering import servers
+from benches.tiering.servers import BareClient, TieringNode
+from tests.harness.wait import wait_for
 
 MB, MIB, GIB = 10**6, 1 << 20, 1 << 30
 PAIRS = 7
@@ -50,12 +50,12 @@ def report(name: str, values: list[float], goal: float, is_limit: bool = True) -
     return is_met
 
 
-def create_tiered(node: Node, topic: str, segment_bytes: int, local_bytes: int) -> None:
+def create_tiered(node: TieringNode, topic: str, segment_bytes: int, local_bytes: int) -> None:
     settings = ["remote.storage.enable=true", f"segment.bytes={segment_bytes}", f"local.retention.bytes={local_bytes}"]
-    node.run("topic", "create", topic, "-p", "1", "-r", "1", *(f"-c{setting}" for setting in settings))
+    node.run_json("topic", "create", topic, "-p", "1", "-r", "1", *(f"-c{setting}" for setting in settings))
 
 
-def write(node: Node, topic: str, size: int) -> tuple[int, int]:
+def write(node: TieringNode, topic: str, size: int) -> tuple[int, int]:
     """Writes numbered records, no faster than the node frees its disk. Returns their bytes and their CRC."""
 
     def has_room() -> bool:
@@ -67,7 +67,7 @@ def write(node: Node, topic: str, size: int) -> tuple[int, int]:
     with subprocess.Popen(node.client_command("produce", topic, "-X", "compression.type=none"), stdin=subprocess.PIPE) as producer:
         assert producer.stdin
         while written < size:
-            wait_until("the node frees its disk", has_room)
+            wait_for("the node frees its disk", has_room, interval=0.02)
             lines = b"".join(b"%016d%s" % (next(numbers), filler) for filler in fillers)
             producer.stdin.write(lines)
             written, crc = written + len(lines), zlib.crc32(lines, crc)
@@ -76,7 +76,7 @@ def write(node: Node, topic: str, size: int) -> tuple[int, int]:
     return written, crc
 
 
-def read(node: Node, topic: str) -> tuple[int, int]:
+def read(node: TieringNode, topic: str) -> tuple[int, int]:
     """Returns the bytes and the CRC of all records."""
     size, crc = 0, 0
     with subprocess.Popen(node.client_command("consume", topic, "--exit", "--format", "%v\\n"), stdout=subprocess.PIPE) as consumer:
@@ -86,8 +86,8 @@ def read(node: Node, topic: str) -> tuple[int, int]:
     return size, crc
 
 
-def settle(node: Node, local_bytes: int) -> None:
-    wait_until("the node uploads and deletes its segments", lambda: node.local_bytes() <= local_bytes + MIB)
+def settle(node: TieringNode, local_bytes: int) -> None:
+    wait_for("the node uploads and deletes its segments", lambda: node.local_bytes() <= local_bytes + MIB, interval=0.02)
 
 
 def through(given: argparse.Namespace, directory: Path) -> list[bool]:
@@ -97,9 +97,9 @@ def through(given: argparse.Namespace, directory: Path) -> list[bool]:
         servers.node(given.program, disk, f"-Dlog.free.space.floor.bytes={disk_bytes // 8}") as node,
     ):
         # The memory of the same work without a bucket.
-        node.run("topic", "create", "local")
+        node.run_json("topic", "create", "local")
         assert write(node, "local", disk_bytes // 4) == read(node, "local")
-        node.run("topic", "delete", "local", "--yes")
+        node.run_json("topic", "delete", "local", "--yes")
         before = node.peak_mib()
 
         create_tiered(node, "tiered", disk_bytes // 16, disk_bytes // 8)
@@ -132,7 +132,7 @@ def latency(given: argparse.Namespace, directory: Path) -> list[bool]:
 
     def produce(topic: str) -> dict[str, float]:
         shape = ["--record-size", "1024", "--batch-size", "16384", "--rate", f"{given.rate}/s", "--for", f"{given.seconds}s"]
-        result = node.run("bench", "produce", "--topic", topic, *shape)
+        result = node.run_json("bench", "produce", "--topic", topic, *shape)
         return {name: result[f"latency_ms_{name}"] for name in ("p50", "p99")}
 
     def beside_upload() -> dict[str, float]:
@@ -152,10 +152,10 @@ def latency(given: argparse.Namespace, directory: Path) -> list[bool]:
 
     with servers.node(given.program, directory / "node") as node:
         # Both topics delete as much from the disk.
-        node.run("topic", "create", "local", f"-csegment.bytes={segment_bytes}", f"-cretention.bytes={segment_bytes}")
+        node.run_json("topic", "create", "local", f"-csegment.bytes={segment_bytes}", f"-cretention.bytes={segment_bytes}")
         create_tiered(node, "tiered", segment_bytes, segment_bytes)
         pairs = [(beside_upload(), with_tiering()) for _ in range(PAIRS)]
-        uploaded = node.metric("highwater_remote_uploaded_bytes_total")
+        uploaded = node.metric("highwater_remote_uploaded_bytes_total ")
     print(f"{given.rate} records of 1,024 bytes a second, acks=all; the node has uploaded {uploaded / MB:.0f} MB; medians of {PAIRS} pairs")
     met = []
     for name, goal in (("p50", 1.2), ("p99", 2.0)):
@@ -184,7 +184,7 @@ def reads(given: argparse.Namespace, directory: Path) -> list[bool]:
         create_tiered(node, "tiered", segment_bytes, 1)
         # Next to nothing stays on the disk.
         write(node, "tiered", given.read * MB + MB)
-        wait_until("the node uploads its segments", lambda: node.local_bytes() < segment_bytes)
+        wait_for("the node uploads its segments", lambda: node.local_bytes() < segment_bytes, interval=0.02)
     objects = {key: size for key, size in BareClient().objects().items() if size > segment_bytes // 2}
     size, proxy = sum(objects.values()), servers.Proxy(given.delay / 1000)
 
@@ -194,7 +194,7 @@ def reads(given: argparse.Namespace, directory: Path) -> list[bool]:
         # A new process has an empty cache.
         with servers.node(given.program, directory / "node", port=servers.PROXY_PORT) as node:
             began = time.monotonic()
-            node.run("bench", "consume", "--topic", "tiered", "--once")
+            node.run_json("bench", "consume", "--topic", "tiered", "--once")
             ours.append(size / (time.monotonic() - began))
             requests.append(sum(at >= began for at in proxy.reads) / (size / GIB))
     print(f"{size / MB:.0f} MB with {given.delay} ms for each request, medians of 3:", end=" ")
@@ -203,22 +203,22 @@ def reads(given: argparse.Namespace, directory: Path) -> list[bool]:
     return [report("consumer / bare client, %", shares, 70, False), report("requests per GiB", requests, 300)]
 
 
-def join_seconds(given: argparse.Namespace, first: Node, port: int, number: int) -> float:
+def join_seconds(given: argparse.Namespace, first: TieringNode, port: int, number: int) -> float:
     """Returns the time from the start of a new node until it is in sync. Then removes that node again."""
 
     def in_sync() -> list[int]:
-        return list(first.run("topic", "describe", "tiered")["partitions"][0]["isr"])
+        return list(first.run_json("topic", "describe", "tiered")["partitions"][0]["isr"])
 
     address = f"{number}=127.0.0.1:{port + number}"
-    first.run("cluster", "add", address)
+    first.run_json("cluster", "add", address)
     began = time.monotonic()
     directory = first.directory.with_name(f"node-{port + number}")
     with servers.node(given.program, directory, "--id", str(number), "--nodes", f"1=127.0.0.1:{port + 1},{address}"):
-        first.run("partition", "move", "tiered", "0", "--to", f"1,{number}")
-        wait_until("the new node is in sync", lambda: number in in_sync())
+        first.run_json("partition", "move", "tiered", "0", "--to", f"1,{number}")
+        wait_for("the new node is in sync", lambda: number in in_sync(), interval=0.02)
         seconds = time.monotonic() - began
-        first.run("partition", "move", "tiered", "0", "--to", "1", "--wait")
-        first.run("cluster", "remove", str(number), "--wait", "--yes")
+        first.run_json("partition", "move", "tiered", "0", "--to", "1", "--wait")
+        first.run_json("cluster", "remove", str(number), "--wait", "--yes")
     return seconds
 
 
@@ -263,7 +263,7 @@ def main() -> None:
         parser.error(f"the parts are {', '.join(PARTS)}")
     if INSIDE not in os.environ:
         minio = subprocess.check_output([Path(__file__).resolve().parents[2] / "tests/bucket/install"], text=True).strip()
-        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv], {**os.environ, INSIDE: minio})
+        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.orig_argv[1:]], {**os.environ, INSIDE: minio})
 
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     met = []

@@ -4,7 +4,10 @@ import json
 import urllib.request
 
 from confluent_kafka import Consumer, Producer
-from nodes import DEADLINE_SECONDS, HTTP, Cluster, wait_until
+
+from tests.age.nodes import DEADLINE_SECONDS, AgingCluster
+from tests.harness.node import HTTP
+from tests.harness.wait import wait_for
 
 USER = "operator"
 PASSWORD = "a password for one test"
@@ -14,11 +17,11 @@ JOURNALLED_RECORDS = 1000
 JOURNALLED_RECORD_BYTES = 40_000
 
 
-def settings(cluster: Cluster) -> dict[str, str | int]:
-    return {"bootstrap.servers": cluster.bootstrap, "log_level": 2}
+def settings(cluster: AgingCluster) -> dict[str, str | int]:
+    return {"bootstrap.servers": cluster.address, "log_level": 2}
 
 
-def prepare(cluster: Cluster) -> None:
+def prepare(cluster: AgingCluster) -> None:
     cluster.run("topic", "create", "events", "-p", str(PARTITIONS))
     cluster.run("topic", "create", "table", "-p", str(PARTITIONS), "-c", "cleanup.policy=compact")
     cluster.run("topic", "create", "round-0", "-p", str(PARTITIONS))
@@ -26,7 +29,7 @@ def prepare(cluster: Cluster) -> None:
     fill_journals(cluster)
 
 
-def fill_journals(cluster: Cluster) -> None:
+def fill_journals(cluster: AgingCluster) -> None:
     """A journal gets its third file after 17 MiB, at any age. These few clients would need months for that."""
     producer = Producer({**settings(cluster), "linger.ms": 0})
     for _ in range(JOURNALLED_RECORDS):
@@ -34,7 +37,7 @@ def fill_journals(cluster: Cluster) -> None:
         assert producer.flush(DEADLINE_SECONDS) == 0
 
 
-def run_round(cluster: Cluster, number: int) -> None:
+def run_round(cluster: AgingCluster, number: int) -> None:
     topic = f"round-{number}"
     # Its records must not expire if a step of the clock comes late.
     cluster.run("topic", "create", topic, "-p", str(PARTITIONS), "-c", "retention.ms=-1")
@@ -63,7 +66,7 @@ def write(producer: Producer, topics: list[str]) -> None:
     assert producer.flush(DEADLINE_SECONDS) == 0 and not any(errors), errors
 
 
-def read(cluster: Cluster, topic: str, group: str, protocol: str) -> None:
+def read(cluster: AgingCluster, topic: str, group: str, protocol: str) -> None:
     """Leaves a group behind, whose offsets in the table outlive the topic."""
     member = {"group.id": group, "group.protocol": protocol}
     consumer = Consumer({**settings(cluster), **member, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 50})
@@ -74,7 +77,7 @@ def read(cluster: Cluster, topic: str, group: str, protocol: str) -> None:
         seen.update((record.topic(), record.key()) for record in consumer.consume(1000, 0.05) if not record.error())
         return len(seen) == 2 * RECORDS
 
-    wait_until(f"the records of {group}", has_all)
+    wait_for(f"the records of {group}", has_all, DEADLINE_SECONDS, interval=0.05)
     consumer.close()
 
 

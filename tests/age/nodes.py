@@ -3,20 +3,18 @@
 import contextlib
 import ctypes
 import os
-import subprocess
-import tempfile
 import time
-import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
-import launcher
-from memory_cgroup import cgroup, inside
+from tests.harness.cluster import Cluster
+from tests.harness.limited import KAFKA_PORT, LimitedNode, limited_cluster
+from tests.harness.node import Node
+from tests.harness.wait import wait_for
 
 IDS = (1, 2, 3)
 MEMORY_BYTES = 256 << 20
 DEADLINE_SECONDS = 120
-HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 LIBC = ctypes.CDLL(None)
 
 # The monotonic clock keeps its speed, or heartbeats and requests would time out. So what runs by it is shortened here.
@@ -34,84 +32,61 @@ SETTINGS = [
 ]
 
 
-def wait_until(what: str, holds: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + DEADLINE_SECONDS
-    while not holds():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
-        time.sleep(0.05)
+class AgingCluster(Cluster[LimitedNode]):
+    """A cluster whose nodes read the offset of their wall clocks from the file `clock`."""
 
-
-class Node(launcher.Node):
-    def __init__(self, node_id: int, network: str, binary: Path, folder: Path, group: Path) -> None:
-        self.host = f"{network}.{node_id}"
-        wrapper = [*inside(group), "env"]
-        wrapper += [f"LD_PRELOAD={next(Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))}", "NO_FAKE_STAT=1"]
-        wrapper += [f"FAKETIME_TIMESTAMP_FILE={folder}/clock", "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
-
-        data = folder / f"node-{node_id}"
-        settings = [*SETTINGS, f"listeners=PLAINTEXT://{self.host}:9092,SASL_PLAINTEXT://{self.host}:9094"]
-        flags = ["--id", str(node_id), "--nodes", ",".join(f"{other}={network}.{other}:9093" for other in IDS)]
-        super().__init__(binary, data, *settings, flags=flags, kafka=None, http=f"{self.host}:8080", wrapper=wrapper, log=data.with_suffix(".log"))
-
-    def is_ready(self) -> bool:
-        assert self.process
-        assert self.process.poll() is None, f"{self.host} ended with {self.process.returncode}: {self.read_log()[-2000:]}"
-        try:
-            return bool(self.get("/readyz"))
-        except OSError:
-            return False
-
-    def get(self, path: str) -> bytes:
-        with HTTP.open(f"http://{self.http}{path}", timeout=DEADLINE_SECONDS) as answer:
-            return bytes(answer.read())
-
-    def open_files(self) -> int:
-        return len(os.listdir(f"/proc/{self.pid}/fd"))
-
-    def processor_ms(self) -> float:
-        """Reads the processor clock of the process. The ticks in /proc have 10 ms, a tenth of a start."""
-        clock = ctypes.c_int()
-        assert LIBC.clock_getcpuclockid(self.pid, ctypes.byref(clock)) == 0
-        return time.clock_gettime(clock.value) * 1000
-
-
-class Cluster:
-    def __init__(self, network: str, binary: Path, folder: Path) -> None:
-        self.bootstrap = ",".join(f"{network}.{node_id}:9092" for node_id in IDS)
-        self.binary = binary
-        self.folder = folder
-        self.nodes: list[Node] = []
+    def __init__(self, nodes: list[LimitedNode], clock: Path) -> None:
+        super().__init__(nodes)
+        self.clock = clock
 
     def set_day(self, day: int) -> None:
-        new = self.folder / "next-clock"
+        new = self.clock.with_suffix(".new")
         new.write_text(f"+{day}d\n")
-        new.replace(self.folder / "clock")
-
-    def run(self, *arguments: str, text: str = "") -> None:
-        done = subprocess.run([self.binary, *arguments, "-b", self.bootstrap], input=text, capture_output=True, text=True)
-        assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
+        new.replace(self.clock)
 
     def processor_ms(self) -> float:
-        return sum(node.processor_ms() for node in self.nodes)
+        return sum(processor_ms(node) for node in self.nodes)
 
     def wait_until_healthy(self) -> None:
-        wait_until("all nodes", lambda: all(node.is_ready() for node in self.nodes))
-        self.run("cluster", "health", "--wait", str(DEADLINE_SECONDS))
+        wait_for("all nodes", lambda: all(map(is_ready, self.nodes)), DEADLINE_SECONDS, interval=0.05)
+        self.run("cluster", "health", "--wait", DEADLINE_SECONDS)
 
 
 @contextlib.contextmanager
-def started(network: str, binary: Path) -> Iterator[Cluster]:
+def started(network: str, binary: str, folder: Path) -> Iterator[AgingCluster]:
     """`network` has the first three numbers of the nodes' addresses."""
-    with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        cluster = Cluster(network, binary, folder)
-        cluster.set_day(0)
-        for node_id in IDS:
-            group = stack.enter_context(cgroup(f"highwater-age-{os.getpid()}-{network}.{node_id}", MEMORY_BYTES))
-            node = Node(node_id, network, binary, folder, group)
-            stack.callback(node.kill)
-            node.launch()
-            cluster.nodes.append(node)
+    folder.mkdir()
+    clock = folder / "clock"
+    clock.write_text("+0d\n")
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    wrapper = ["env", f"LD_PRELOAD={library}", "NO_FAKE_STAT=1", f"FAKETIME_TIMESTAMP_FILE={clock}"]
+    wrapper += ["FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+
+    def settings(host: str) -> list[str]:
+        return [*SETTINGS, f"listeners=PLAINTEXT://{host}:{KAFKA_PORT},SASL_PLAINTEXT://{host}:9094"]
+
+    hosts = [f"{network}.{node_id}" for node_id in IDS]
+    with limited_cluster(binary, folder, hosts, MEMORY_BYTES, settings, wrapper) as limited:
+        cluster = AgingCluster(limited.nodes, clock)
         cluster.wait_until_healthy()
         yield cluster
+
+
+def is_ready(node: Node) -> bool:
+    assert node.process
+    assert node.process.poll() is None, f"a node ended with {node.process.returncode}: {node.read_log()[-2000:]}"
+    try:
+        return bool(node.get("/readyz"))
+    except OSError:
+        return False
+
+
+def open_files(node: Node) -> int:
+    return len(os.listdir(f"/proc/{node.pid}/fd"))
+
+
+def processor_ms(node: Node) -> float:
+    """Reads the processor clock of a node. The ticks in /proc have 10 ms, a tenth of a start."""
+    clock = ctypes.c_int()
+    assert LIBC.clock_getcpuclockid(node.pid, ctypes.byref(clock)) == 0
+    return time.clock_gettime(clock.value) * 1000

@@ -1,14 +1,16 @@
 """Ages a cluster by a year. It fails if the nodes then cost over a fifth more than those of a cluster of two months."""
 
-import argparse
-import signal
-import sys
 import time
 from pathlib import Path
 
-import clients
-from launcher import memory_kib
-from nodes import IDS, Cluster, Node, started, wait_until
+import pytest
+
+from tests.age import clients
+from tests.age.nodes import IDS, AgingCluster, is_ready, open_files, processor_ms, started
+from tests.harness.marks import OWN_NETWORK
+from tests.harness.node import Node
+from tests.harness.process import memory_kib
+from tests.harness.wait import wait_for
 
 # Nine weeks, and a whole number of weeks later, because segments roll weekly.
 YOUNG_DAY = 63
@@ -24,25 +26,20 @@ LOGS_SIZE = "disk without the journal, KiB"
 
 Costs = dict[str, float]
 
+pytestmark = [pytest.mark.long, *OWN_NETWORK, pytest.mark.installs("tests/scripts/install-tools")]
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=Path)
-    parser.add_argument("--days", type=int, default=1, choices=[1, 7, 21], help="move the clock by so many days before each round of clients")
-    parser.add_argument("--idle", type=int, default=60, metavar="SECONDS", help="let the nodes settle for so long, and measure them as long")
-    given = parser.parse_args()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
 
-    binary = given.binary.resolve()
-    with started("127.0.1", binary) as young, started("127.0.2", binary) as old:
+def test_old_nodes_cost_little_more_than_young_ones(binary: str, folder: Path, pytestconfig: pytest.Config) -> None:
+    given = pytestconfig.option
+    with started("127.0.1", binary, folder / "young") as young, started("127.0.2", binary, folder / "old") as old:
         age(young, YOUNG_DAY, given.days)
         age(old, OLD_DAY, given.days)
         idle = idle_costs([young, old], given.idle)
         restarts = restart_costs([young, old])
-    return 0 if compare(idle[0] | restarts[0], idle[1] | restarts[1]) else 1
+    assert compare(idle[0] | restarts[0], idle[1] | restarts[1])
 
 
-def age(cluster: Cluster, last_day: int, days_per_round: int) -> None:
+def age(cluster: AgingCluster, last_day: int, days_per_round: int) -> None:
     clients.prepare(cluster)
     for number, day in enumerate(range(days_per_round, last_day + 1, days_per_round), start=1):
         cluster.set_day(day)
@@ -51,7 +48,7 @@ def age(cluster: Cluster, last_day: int, days_per_round: int) -> None:
     cluster.wait_until_healthy()
 
 
-def idle_costs(clusters: list[Cluster], seconds: int) -> list[Costs]:
+def idle_costs(clusters: list[AgingCluster], seconds: int) -> list[Costs]:
     """Measures all at once, because processor time varies with the other work on the host."""
     time.sleep(seconds)
     before_ms = [cluster.processor_ms() for cluster in clusters]
@@ -60,22 +57,22 @@ def idle_costs(clusters: list[Cluster], seconds: int) -> list[Costs]:
     return [sizes(cluster) | {"idle, processor ms a minute": used * 60 / seconds} for cluster, used in zip(clusters, used_ms, strict=True)]
 
 
-def sizes(cluster: Cluster) -> Costs:
+def sizes(cluster: AgingCluster) -> Costs:
     """Returns the sums of all nodes."""
     files = [path for node in cluster.nodes for path in node.directory.rglob("*")]
     return {
         # Leaves out what the kernel can reclaim.
         "memory, KiB": sum(memory_kib(node.pid, "RssAnon") for node in cluster.nodes),
-        "open files": sum(node.open_files() for node in cluster.nodes),
+        "open files": sum(open_files(node) for node in cluster.nodes),
         "files": len(files),
         "disk, KiB": sum(path.stat().st_blocks for path in files) / 2,
         LOGS_SIZE: sum(path.stat().st_blocks for path in files if "journal" not in path.parts) / 2,
     }
 
 
-def restart_costs(clusters: list[Cluster]) -> list[Costs]:
+def restart_costs(clusters: list[AgingCluster]) -> list[Costs]:
     """The clusters take turns, and the least of several starts counts. Other work on the host makes a start take up to half as much more."""
-    starts: dict[Cluster, list[Costs]] = {cluster: [] for cluster in clusters}
+    starts: dict[AgingCluster, list[Costs]] = {cluster: [] for cluster in clusters}
     for index in list(range(len(IDS))) * RESTARTS:
         for cluster in clusters:
             starts[cluster].append(restart(cluster.nodes[index]))
@@ -89,8 +86,8 @@ def restart(node: Node) -> Costs:
 
     begun = time.monotonic()
     node.launch()
-    wait_until("a restart", node.is_ready)
-    return {"restart, processor ms": node.processor_ms(), RESTART_TIME: (time.monotonic() - begun) * 1000}
+    wait_for("a restart", lambda: is_ready(node), interval=0.05)
+    return {"restart, processor ms": processor_ms(node), RESTART_TIME: (time.monotonic() - begun) * 1000}
 
 
 def least(samples: list[Costs]) -> Costs:
@@ -112,7 +109,3 @@ def compare(young: Costs, old: Costs) -> bool:
             is_allowed = False
         print(f"{name:<32}{young[name]:>10.0f}{old[name]:>10.0f}{growth - 1:>+8.0%}  {verdict}")
     return is_allowed
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,15 +1,17 @@
 """Writes numbered records, and reads tables with DuckDB and with pyiceberg."""
 
 import json
-import os
 import subprocess
 import time
 from collections import Counter
 from typing import Any
 
 from pyiceberg.table import StaticTable, Table
-from servers import KEY, REGION, S3_ENDPOINT, SECRET
-from support import Pipeline, Process, check, check_equal, say
+
+from tests.archive.servers import KEY, REGION, S3_ENDPOINT, SECRET
+from tests.harness.check import check, check_equal
+from tests.harness.pipeline import Pipeline, say
+from tests.harness.process import Process
 
 S3_PROPERTIES = {"s3.endpoint": S3_ENDPOINT, "s3.access-key-id": KEY, "s3.secret-access-key": SECRET, "s3.region": REGION}
 S3_SECRET = (
@@ -27,7 +29,7 @@ def produce(run: Pipeline, topic: str, numbers: range, days: int = 1) -> None:
 
 
 def start_archiver(run: Pipeline, name: str, *arguments: object) -> Process:
-    return run.start(name, os.environ["HIGHWATER"], "archive", *arguments, "-b", run.address, "--json")
+    return run.start(name, run.binary, "archive", *arguments, "-b", run.address, "--json")
 
 
 def commits(archiver: Process) -> list[dict[str, Any]]:

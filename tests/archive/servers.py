@@ -1,20 +1,17 @@
 """MinIO and Iceberg's REST catalog, for the checks."""
 
 import os
-import socket
 import subprocess
 from pathlib import Path
 
-from support import INSTALLED, JAVA, Pipeline, Process
+from tests.harness.pipeline import INSTALLED, Pipeline
+from tests.harness.ports import is_listening
+from tests.harness.process import Process
+from tests.harness.programs import JAVA
 
 S3_ENDPOINT = "http://127.0.0.1:9000"
 CATALOG_URL = "http://127.0.0.1:8181"
 KEY, SECRET, REGION = "test-key", "test-secret", "us-east-1"
-
-
-def is_listening(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def start_minio(run: Pipeline) -> Process:

@@ -6,10 +6,15 @@ import subprocess
 import sys
 import tempfile
 import time
-import unittest
 from pathlib import Path
 
-SCRIPT = Path(__file__).resolve().parents[2] / "broker/container/compile"
+import pytest
+
+from tests.harness.programs import ROOT
+
+pytestmark = pytest.mark.short
+
+SCRIPT = ROOT / "broker/container/compile"
 FUNCTIONS = runpy.run_path(str(SCRIPT))
 GIB = 1 << 30
 LONG_AGO = 1_000_000_000
@@ -23,51 +28,56 @@ def write_files(folder: Path, files: dict[str, str]) -> None:
         os.utime(file, (LONG_AGO, LONG_AGO))
 
 
-class Jobs(unittest.TestCase):
-    def check_memory(self, cgroups: str, files: dict[str, str], expected_mib: int) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            root = Path(folder)
-            write_files(root, {"proc/meminfo": "MemTotal: 16777216 kB\nMemAvailable: 8388608 kB\n", "proc/self/cgroup": cgroups})
-            write_files(root / "sys/fs/cgroup", files)
-            self.assertEqual(FUNCTIONS["available_mib"](root), expected_mib)
-
-    def test_without_a_limit_the_available_memory_counts(self) -> None:
-        self.check_memory("0::/\n", {}, 8192)
-        self.check_memory("0::/\n", {"memory.max": "max\n"}, 8192)
-        self.check_memory("4:memory:/\n", {"memory/memory.stat": "hierarchical_memory_limit 9223372036854771712\n"}, 8192)
-
-    def test_the_lowest_limit_counts(self) -> None:
-        self.check_memory("0::/\n", {"memory.max": f"{2 * GIB}\n"}, 2048)
-        self.check_memory("0::/a/b\n", {"a/b/memory.max": f"{4 * GIB}\n", "a/memory.high": f"{3 * GIB}\n"}, 3072)
-        self.check_memory("4:memory:/docker/a\n0::/\n", {"memory/memory.stat": f"rss 1\nhierarchical_memory_limit {2 * GIB}\n"}, 2048)
-
-    def test_memory_lowers_the_number_of_jobs(self) -> None:
-        for profile, requested, memory_mib, expected in [
-            ("dev", 8, 2048, 1),
-            ("dev", 8, 3500, 2),
-            ("dev", 2, 65536, 2),
-            ("release", 8, 4096, 1),
-            ("release", 8, 8192, 2),
-        ]:
-            self.assertEqual(FUNCTIONS["choose_jobs"](profile, requested, memory_mib), expected)
-
-    def test_too_little_memory_stops_the_build(self) -> None:
-        with self.assertRaisesRegex(SystemExit, "only 1024 MiB are available.*give Docker more memory"):
-            FUNCTIONS["choose_jobs"]("dev", 1, 1024)
-        with self.assertRaisesRegex(SystemExit, "only 2048 MiB are available.*BUILD_PROFILE=dev"):
-            FUNCTIONS["choose_jobs"]("release", 1, 2048)
-
-    def test_jobs_are_requested_as_from_cargo(self) -> None:
-        for setting, expected in [("", 4), ("default", 4), ("8", 8), ("-1", 3), ("-9", 1)]:
-            self.assertEqual(FUNCTIONS["requested_jobs"](setting, 4), expected)
-        for setting in ["0", "many"]:
-            with self.assertRaisesRegex(SystemExit, "CARGO_BUILD_JOBS"):
-                FUNCTIONS["requested_jobs"](setting, 4)
+def check_memory(cgroups: str, files: dict[str, str], expected_mib: int) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        root = Path(folder)
+        write_files(root, {"proc/meminfo": "MemTotal: 16777216 kB\nMemAvailable: 8388608 kB\n", "proc/self/cgroup": cgroups})
+        write_files(root / "sys/fs/cgroup", files)
+        assert FUNCTIONS["available_mib"](root) == expected_mib
 
 
-class Cache(unittest.TestCase):
-    def setUp(self) -> None:
-        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+def test_without_a_limit_the_available_memory_counts() -> None:
+    check_memory("0::/\n", {}, 8192)
+    check_memory("0::/\n", {"memory.max": "max\n"}, 8192)
+    check_memory("4:memory:/\n", {"memory/memory.stat": "hierarchical_memory_limit 9223372036854771712\n"}, 8192)
+
+
+def test_the_lowest_limit_counts() -> None:
+    check_memory("0::/\n", {"memory.max": f"{2 * GIB}\n"}, 2048)
+    check_memory("0::/a/b\n", {"a/b/memory.max": f"{4 * GIB}\n", "a/memory.high": f"{3 * GIB}\n"}, 3072)
+    check_memory("4:memory:/docker/a\n0::/\n", {"memory/memory.stat": f"rss 1\nhierarchical_memory_limit {2 * GIB}\n"}, 2048)
+
+
+def test_memory_lowers_the_number_of_jobs() -> None:
+    for profile, requested, memory_mib, expected in [
+        ("dev", 8, 2048, 1),
+        ("dev", 8, 3500, 2),
+        ("dev", 2, 65536, 2),
+        ("release", 8, 4096, 1),
+        ("release", 8, 8192, 2),
+    ]:
+        assert FUNCTIONS["choose_jobs"](profile, requested, memory_mib) == expected
+
+
+def test_too_little_memory_stops_the_build() -> None:
+    with pytest.raises(SystemExit, match="only 1024 MiB are available.*give Docker more memory"):
+        FUNCTIONS["choose_jobs"]("dev", 1, 1024)
+    with pytest.raises(SystemExit, match="only 2048 MiB are available.*BUILD_PROFILE=dev"):
+        FUNCTIONS["choose_jobs"]("release", 1, 2048)
+
+
+def test_jobs_are_requested_as_from_cargo() -> None:
+    for setting, expected in [("", 4), ("default", 4), ("8", 8), ("-1", 3), ("-9", 1)]:
+        assert FUNCTIONS["requested_jobs"](setting, 4) == expected
+    for setting in ["0", "many"]:
+        with pytest.raises(SystemExit, match="CARGO_BUILD_JOBS"):
+            FUNCTIONS["requested_jobs"](setting, 4)
+
+
+class TestCache:
+    @pytest.fixture(autouse=True)
+    def use_folder(self, folder: Path) -> None:
+        self.work = folder
         self.cache = self.work / "cache"
 
     def checkout(self, word: str) -> Path:
@@ -75,7 +85,7 @@ class Cache(unittest.TestCase):
         folder = Path(tempfile.mkdtemp(dir=self.work))
         packages = '[[package]]\nname = "highwater"\nversion = "0.0.0"\ndependencies = ["base"]\n[[package]]\nname = "base"\nversion = "0.0.0"\n'
         files = {
-            "rust-toolchain.toml": (SCRIPT.parents[2] / "rust-toolchain.toml").read_text(),
+            "rust-toolchain.toml": (ROOT / "rust-toolchain.toml").read_text(),
             "Cargo.toml": '[workspace]\n[package]\nname = "highwater"\nedition = "2024"\n[dependencies]\nbase.path = "base"\n',
             "Cargo.lock": f"version = 4\n{packages}",
             "base/Cargo.toml": '[package]\nname = "base"\nedition = "2024"\n',
@@ -89,11 +99,11 @@ class Cache(unittest.TestCase):
     def check_build(self, checkout: Path, expected_word: str, expected_crates: list[str]) -> None:
         environment = dict(os.environ, CARGO_TERM_COLOR="never", CARGO_TERM_QUIET="false")
         build = subprocess.run([sys.executable, SCRIPT, "dev", self.cache], cwd=checkout, env=environment, capture_output=True, text=True)
-        self.assertEqual(build.returncode, 0, build.stderr)
+        assert build.returncode == 0, build.stderr
 
-        self.assertEqual(subprocess.check_output([self.cache / "highwater"], text=True), expected_word)
+        assert subprocess.check_output([self.cache / "highwater"], text=True) == expected_word
         compiled = [line.split()[1] for line in build.stderr.splitlines() if "Compiling" in line]
-        self.assertEqual(compiled, expected_crates)
+        assert compiled == expected_crates
 
     def test_each_checkout_gets_its_own_code_and_shares_unchanged_crates(self) -> None:
         old = self.checkout("old")
@@ -128,8 +138,4 @@ class Cache(unittest.TestCase):
         FUNCTIONS["update_sources"](first, self.cache)
         FUNCTIONS["update_sources"](second, self.cache)
         copied = {file.name: file.read_text() for file in (self.cache / "source").iterdir()}
-        self.assertEqual(copied, {"folder": "now a file", "link": "4", "other": "4"})
-
-
-if __name__ == "__main__":
-    unittest.main()
+        assert copied == {"folder": "now a file", "link": "4", "other": "4"}

@@ -1,4 +1,4 @@
-"""Creates a cgroup with a limit of memory. The folders that use this file link to it."""
+"""Creates a cgroup with a limit of memory."""
 
 import contextlib
 from collections.abc import Iterator

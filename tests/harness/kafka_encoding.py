@@ -1,4 +1,4 @@
-"""Encodes the types of Kafka's protocol, and record batches. The folders that use this file link to it."""
+"""Encodes the types of Kafka's protocol, and record batches."""
 
 import gzip
 import struct

@@ -1,41 +1,58 @@
-"""A network for a test: each node has its own network namespace, a bridge connects them, and packets between them can be dropped.
+"""Network namespaces for a test. The host's network stays as it is, and nothing is left when the test ends."""
 
-The test itself runs in namespaces of its own, so the host's network stays as it is, and nothing is left when the test ends.
-"""
-
+import contextlib
 import os
 import subprocess
-import sys
+from collections.abc import Iterator
 
 # Reserved for network tests.
 SUBNET = "198.18.0"
-# Holds the id of the process that has its own namespaces.
-ISOLATED = "INTEROP_ISOLATED"
+CURRENT = "/proc/thread-self/ns/net"
+
+
+@contextlib.contextmanager
+def own_network() -> Iterator[None]:
+    """Moves the calling thread into a new namespace that has only the loopback interface. Needs root.
+
+    The threads and processes that it starts during the block are in that namespace, too.
+    """
+    with open(CURRENT) as outside:
+        os.unshare(os.CLONE_NEWNET)
+        try:
+            ip("link set lo up")
+            yield
+        finally:
+            os.setns(outside, os.CLONE_NEWNET)
 
 
 class Network:
-    """Hosts for the nodes from 1 on. Create it first of all: it starts the program again, in new namespaces."""
+    """A host for each node from 1 on, and a bridge between them that can drop packets. Create it in `own_network`."""
 
     def __init__(self, count: int) -> None:
-        if os.environ.get(ISOLATED) != str(os.getpid()):
-            os.environ[ISOLATED] = str(os.getpid())
-            user = ["--map-root-user"] if os.getuid() else []
-            os.execvp("unshare", ["unshare", *user, "--net", "--mount", sys.executable, *sys.orig_argv[1:]])
         self.nodes = range(1, count + 1)
-        # `ip` keeps the names of namespaces there.
-        subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
-        ip("link set lo up", "link add nodes up type bridge", f"address add {SUBNET}.254/24 dev nodes")
+        # A namespace lives as long as a descriptor of it is open.
+        self.namespaces: dict[int, int] = {}
+        ip("link add nodes up type bridge", f"address add {SUBNET}.254/24 dev nodes")
         for node in self.nodes:
-            name = f"node{node}"
-            ip(f"netns add {name}", f"link add {name} up master nodes type veth peer name eth0 netns {name}")
-            ip(f"-n {name} address add {self.address(node)}/24 dev eth0", f"-n {name} link set eth0 up", f"-n {name} link set lo up")
+            with own_network():
+                self.namespaces[node] = os.open(CURRENT, os.O_RDONLY)
+            ip(f"link add node{node} up master nodes type veth peer name eth0 netns {self.path(node)}")
+            for command in f"address add {self.address(node)}/24 dev eth0", "link set eth0 up":
+                subprocess.run([*self.enter(node), "ip", *command.split()], check=True)
+
+    def close(self) -> None:
+        for descriptor in self.namespaces.values():
+            os.close(descriptor)
+
+    def path(self, node: int) -> str:
+        return f"/proc/{os.getpid()}/fd/{self.namespaces[node]}"
 
     def address(self, node: int) -> str:
         return f"{SUBNET}.{node}"
 
     def enter(self, node: int) -> list[str]:
         """Returns a wrapper that runs a command on the host of a node."""
-        return ["nsenter", f"--net=/run/netns/node{node}"]
+        return ["nsenter", f"--net={self.path(node)}"]
 
     def cut(self, node: int) -> None:
         """Silently drops the packets between a node and its peers. Clients still reach it."""

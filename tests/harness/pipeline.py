@@ -1,53 +1,37 @@
-"""What the drivers of all pipelines share: a broker and other processes in a temporary folder, waiting, and checks."""
+"""A node or a cluster with the programs around it, as the tests of pipelines, archives and mirrors need them."""
 
 import contextlib
 import os
 import re
-import shutil
-import signal
 import subprocess
-import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
-import waiting
-from launcher import Cluster, node_in
+from tests.harness.check import Failure, check
+from tests.harness.cluster import cluster_in
+from tests.harness.node import node_in
+from tests.harness.process import Process
+from tests.harness.programs import ROOT
+from tests.harness.wait import wait_for
 
-ROOT = Path(__file__).resolve().parents[2]
+# What the functions of tests/pipelines/install.sh have installed.
 INSTALLED = ROOT / "target/pipelines"
-# Short runs on few cores gain nothing from the optimizing compiler or a parallel collector.
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+# Has only the packages that the manual tells users to install for the example programs.
+PYTHON = INSTALLED / "python/bin/python3"
+# What tests/archive/install has installed.
+DUCKDB = ROOT / "target/archive/bin/duckdb"
 STARTED = time.monotonic()
-T = TypeVar("T")
-
-
-class Failure(Exception):
-    """The pipeline did not do what its page says."""
 
 
 def say(text: str) -> None:
     print(f"{time.monotonic() - STARTED:5.1f} s  {text}", flush=True)
 
 
-def check(condition: object, problem: str) -> None:
-    if not condition:
-        raise Failure(problem)
-
-
-def check_equal(what: str, actual: dict[Any, Any], expected: dict[Any, Any]) -> None:
-    wrong = [key for key in expected | actual if key not in actual or key not in expected or actual[key] != expected[key]]
-    examples = "; ".join(f"{key!r} is {actual.get(key)!r:.400}, expected {expected.get(key)!r:.400}" for key in wrong[:3])
-    check(not wrong, f"{what}: {len(wrong)} of {len(expected)} differ: {examples}")
-
-
-def check_page(page: Path, *files: Path) -> None:
-    """Checks that the page shows each file in full, in a fenced block."""
-    text = page.read_text()
-    for file in files:
-        check(f"\n{file.read_text()}```\n" in text, f"{page} differs from {file}: copy the file into the page")
+def add_to_path(*programs: Path) -> None:
+    """Lets all later commands find these programs by their names."""
+    os.environ["PATH"] = ":".join([*(str(program.parent) for program in programs), os.environ["PATH"]])
 
 
 def configured(file: Path, replacements: dict[str, object]) -> str:
@@ -64,48 +48,28 @@ def debian_environment(root: Path, *libraries: str) -> dict[str, str]:
     return dict(os.environ, LD_LIBRARY_PATH=":".join(map(str, [root / "usr/lib", *folders])))
 
 
-class Process:
-    """A program in a process group of its own, with its output in a file. It can be started again."""
-
-    def __init__(self, log: Path, command: list[str], options: dict[str, Any]) -> None:
-        self.log, self.command, self.options = log, command, options
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def start(self) -> None:
-        with self.log.open("ab") as log:
-            options: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log} | self.options
-            self.process = subprocess.Popen(self.command, start_new_session=True, **options)
-
-    def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
-        if self.process:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(self.process.pid, how)
-            self.process.wait(120)
-            self.process = None
-
-    def kill(self) -> None:
-        self.stop(signal.SIGKILL)
-
-    def output(self) -> str:
-        return self.log.read_text(errors="replace")
-
-
 class Pipeline:
-    """One run: its folder, its broker and its other processes. In a cluster, `broker` is the first node."""
+    """One run: its folder, its broker and its other processes. In a cluster, `broker` is the first node.
 
-    def __init__(self, folder: Path, cleanup: contextlib.ExitStack, *settings: str, nodes: int = 1) -> None:
-        self.folder, self.cleanup = folder, cleanup
+    It starts the broker at once. `cleanup` ends all processes.
+    """
+
+    def __init__(
+        self, binary: str, folder: Path, cleanup: contextlib.ExitStack, *settings: str, nodes: int = 1
+    ) -> None:
+        self.binary, self.folder, self.cleanup = binary, folder, cleanup
         self.processes: list[Process] = []
         (folder / "broker").mkdir()
-        self.cluster = Cluster(os.environ["HIGHWATER"], folder / "broker", nodes, *settings) if nodes > 1 else None
+        self.cluster = cluster_in(binary, folder / "broker", nodes, *settings) if nodes > 1 else None
         if self.cluster:
             self.broker = self.cluster.brokers[1]
             cleanup.callback(self.cluster.end)
         else:
-            self.broker = node_in(os.environ["HIGHWATER"], folder / "broker", *settings)
+            self.broker = node_in(binary, folder / "broker", *settings)
             cleanup.callback(self.broker.kill)
         (self.cluster or self.broker).start()
         self.address = (self.cluster or self.broker).address
+        say(f"the broker listens on {self.address}; files and logs are in {folder}")
 
     def start(self, name: str, *command: object, **options: Any) -> Process:
         """Starts a process that is killed at the end of the run. The options are those of Popen."""
@@ -123,38 +87,19 @@ class Pipeline:
         return str(done.stdout)
 
     def highwater(self, *arguments: object, **options: Any) -> str:
-        return self.call(os.environ["HIGHWATER"], *arguments, "-b", self.address, **options)
+        return self.call(self.binary, *arguments, "-b", self.address, **options)
 
     def check_rejected(self, message: str, *command: object) -> None:
         """Checks that a command fails with this message."""
         done = subprocess.run([str(word) for word in command], capture_output=True, text=True, cwd=self.folder, timeout=120)
         check(done.returncode and message in done.stderr and "Traceback" not in done.stderr, f"expected {message!r}, got {done}")
 
-    def wait_for(self, what: str, condition: Callable[[], T | None], seconds: float = 300, interval: float = 0.1) -> T:
+    def wait_for[T](self, what: str, condition: Callable[[], T | None], seconds: float = 300, interval: float = 0.1) -> T:
         """Returns the first true result of the condition. Fails at once if a process has failed."""
-        result = waiting.until(condition, seconds, self.check_processes, interval)
-        if not result:
-            raise Failure(f"waited {seconds} s for {what}")
-        return result
+        return wait_for(what, condition, seconds, interval, self.check_processes)
 
     def check_processes(self) -> None:
         for one in self.processes:
             if one.process and one.process.poll():
                 raise Failure(f"{one.log.stem} ended with status {one.process.returncode}:\n{one.output()[-3000:]}")
         check(not self.broker.process or self.broker.process.poll() is None, f"the broker ended: see {self.broker.log}")
-
-
-@contextlib.contextmanager
-def pipeline(name: str, *settings: str, nodes: int = 1) -> Iterator[Pipeline]:
-    """Starts a broker with these settings, and ends all processes afterwards. A failed run keeps its folder."""
-    for ending in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
-        signal.signal(ending, lambda number, _: sys.exit(128 + number))
-    folder = Path(tempfile.mkdtemp(prefix=f"highwater-{name}-"))
-    try:
-        with contextlib.ExitStack() as cleanup:
-            run = Pipeline(folder, cleanup, *settings, nodes=nodes)
-            say(f"the broker listens on {run.address}; files and logs are in {folder}")
-            yield run
-    except Failure as failure:
-        sys.exit(f"{name} FAILED: {failure}\nfiles and logs are in {folder}")
-    shutil.rmtree(folder)

@@ -20,12 +20,10 @@ On a cluster one more column, "leader killed", restarts the leader of a partitio
 client reads. Each record must be there once and in order. The client writes idempotently: others may lose or duplicate records.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import itertools
 import json
-import os
 import pathlib
 import random
 import subprocess
@@ -35,10 +33,12 @@ import threading
 import time
 import uuid
 
-from launcher import Cluster
+from tests.harness.check import Failure, expect
+from tests.harness.cluster import Cluster
+from tests.harness.programs import INTEROP, java_client
+from tests.harness.wait import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
-INSTALLED = HERE.parent.parent / "target" / "interop"
 
 SEED = 20
 ANSWER_DEADLINE_S = 60
@@ -56,14 +56,11 @@ def python(program):
 
 
 def java(version):
-    # A short-lived client is quicker without the second compiler.
-    libs = INSTALLED / f"java-{version}"
-    flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m"]
-    return lambda bootstrap: ["java", *flags, "-cp", f"{libs}/*:{libs}", "Client", bootstrap]
+    return lambda bootstrap: [*java_client(version, "Client", heap_mib=256), bootstrap]
 
 
 def go(client):
-    return lambda bootstrap: [str(INSTALLED / "go-clients"), client, bootstrap]
+    return lambda bootstrap: [str(INTEROP / "go-clients"), client, bootstrap]
 
 
 # How each client is started, and its name for the error MESSAGE_TOO_LARGE.
@@ -101,10 +98,6 @@ FEATURES = [
     "latest",
 ]
 LEADER_KILLED = "leader killed"
-
-
-class Failure(Exception):
-    """Reason of a failed cell."""
 
 
 class NotOffered(Exception):
@@ -291,7 +284,7 @@ class Run:
 
     def metadata(self, client):
         seen = client.ask("metadata", topic=self.topic(client.name))
-        expect(seen["partitions"], len(COMBINATIONS), "partitions")
+        expect("partitions", seen["partitions"], len(COMBINATIONS))
         if seen["brokers"] < 1:
             raise Failure("metadata names no broker")
 
@@ -317,10 +310,11 @@ class Run:
     def wait_for_ends(self, topic, partitions, count):
         """Waits for the records: with acks=0 the client does not."""
         expected = [count] * len(partitions)
-        end = time.monotonic() + 10
-        while (ends := self.helper.ask("ends", topic=topic, partitions=partitions)["ends"]) != expected:
-            if time.monotonic() > end:
-                raise Failure(f"{topic} {partitions}: end offsets are {ends} instead of {expected}")
+
+        def ends():
+            return self.helper.ask("ends", topic=topic, partitions=partitions)["ends"]
+
+        wait_for(lambda: f"the end offsets {expected} of {topic}, not {ends()}", lambda: ends() == expected, 10, 0)
 
     def produce_big(self, client):
         topic = self.topic(f"{client.name}-big")
@@ -335,8 +329,8 @@ class Run:
         topic = self.topic(f"{client.name}-oversize")
         self.helper.ask("create", topic=topic, partitions=1)
         answer = client.ask("oversize", topic=topic, size=OVERSIZE_BYTES)
-        expect(answer["refused"], CLIENTS[client.name][1], "refusal")
-        expect(self.helper.ask("ends", topic=topic, partitions=[0])["ends"], [0], "end offset")
+        expect("refusal", answer["refused"], CLIENTS[client.name][1])
+        expect("end offset", self.helper.ask("ends", topic=topic, partitions=[0])["ends"], [0])
 
     def read_dated(self, client, start, first):
         expected = self.dated[first:]
@@ -344,9 +338,9 @@ class Run:
             "consume", topic=self.topic("dated"), partitions=[0], start=start, count=len(expected)
         )
         same(answer["records"], expected, "records")
-        expect([row["offset"] for row in answer["records"]], list(range(first, len(self.dated))), "offsets")
+        expect("offsets", [row["offset"] for row in answer["records"]], list(range(first, len(self.dated))))
         stamps = [row["timestamp"] for row in answer["records"]]
-        expect(stamps, [row["timestamp"] for row in expected], "timestamps")
+        expect("timestamps", stamps, [row["timestamp"] for row in expected])
 
     def latest(self, client):
         topic = self.topic(f"{client.name}-latest")
@@ -361,9 +355,9 @@ class Run:
             file=self.dated_file,
         )
         answer = client.ask("latest", topic=topic, file=self.record_files[client.name])
-        expect(answer["end"], len(self.dated), "end offset")
+        expect("end offset", answer["end"], len(self.dated))
         same(answer["records"], self.records[client.name], "records")
-        expect(answer["records"][0]["offset"], len(self.dated), "first offset")
+        expect("first offset", answer["records"][0]["offset"], len(self.dated))
 
     def read_cross(self, client, producer):
         partitions, records = list(range(len(COMBINATIONS))), self.records[producer]
@@ -377,7 +371,7 @@ class Run:
         for partition, combination in enumerate(COMBINATIONS):
             rows = [row for row in answer["records"] if row["partition"] == partition]
             same(rows, records, f"{combination}")
-            expect([row["offset"] for row in rows], list(range(len(rows))), f"offsets of {combination}")
+            expect(f"offsets of {combination}", [row["offset"] for row in rows], list(range(len(rows))))
 
     def outlive_leaders(self, client):
         topic, records = self.topic(f"{client.name}-{LEADER_KILLED}".replace(" ", "-")), self.records[client.name]
@@ -390,7 +384,7 @@ class Run:
             same(answer["records"], written, topic)
 
         self.while_leader_dies(topic, read)
-        expect(self.helper.ask("ends", topic=topic, partitions=[0])["ends"], [len(written)], "end offset")
+        expect("end offset", self.helper.ask("ends", topic=topic, partitions=[0])["ends"], [len(written)])
 
     def while_leader_dies(self, topic, act):
         """Repeats an action while the leader of the partition is killed and restarted. Returns how often."""
@@ -452,16 +446,11 @@ def write(path, records):
 
 
 def same(found, expected, what):
-    expect(len(found), len(expected), f"{what}: number of records")
+    expect(f"{what}: number of records", len(found), len(expected))
     for i, (one, other) in enumerate(zip(found, expected)):
         for part in ("key", "value", "headers"):
             if one[part] != other[part]:
                 raise Failure(f"{what}: {part} of record {i} is {one[part]!s:.80} instead of {other[part]!s:.80}")
-
-
-def expect(found, expected, what):
-    if found != expected:
-        raise Failure(f"{what}: {found} instead of {expected}")
 
 
 def table(title, rows, columns, cells):
@@ -473,61 +462,35 @@ def table(title, rows, columns, cells):
     print()
 
 
-def arguments():
-    parser = argparse.ArgumentParser(description="Run clients of other projects against a broker or a cluster.")
-    parser.add_argument("--bootstrap", default=os.environ.get("BROKER"), metavar="HOST:PORT", help="default: $BROKER")
-    parser.add_argument("--nodes", type=int, metavar="N", help="start a cluster with this number of nodes, and kill leaders")
-    parser.add_argument("--binary", help="broker binary for the cluster")
-    parser.add_argument("--only", metavar="CLIENT,...", help=f"run only these clients: {', '.join(CLIENTS)}")
-    parser.add_argument("--report", metavar="FILE", type=pathlib.Path, help="write the outcomes as JSON")
-    given = parser.parse_args()
-    if not given.bootstrap and not given.nodes:
-        parser.error("say where the broker is: --bootstrap HOST:PORT, or --nodes N for a cluster")
-    given.names = given.only.split(",") if given.only else list(CLIENTS)
-    for name in given.names:
-        if name not in CLIENTS:
-            parser.error(f"no client is called {name}: there are {', '.join(CLIENTS)}")
-    return given
-
-
-def main():
-    given = arguments()
+def run_clients(
+    names: list[str], bootstrap: str, folder: pathlib.Path, cluster: Cluster | None, report_file: pathlib.Path | None
+) -> None:
+    """Runs all cells of these clients, prints their tables, and fails if a cell has failed."""
     begun = time.monotonic()
     with contextlib.ExitStack() as running:
-        folder = running.enter_context(tempfile.TemporaryDirectory())
-        cluster = Cluster(given.binary, folder, given.nodes) if given.nodes else None
-        if cluster:
-            running.callback(cluster.end)
-            cluster.start()
-        bootstrap = cluster.address if cluster else given.bootstrap
-        helper, *clients = [Client(name, bootstrap) for name in [HELPER, *given.names]]
+        helper, *clients = [Client(name, bootstrap) for name in [HELPER, *names]]
         for client in [helper, *clients]:
             running.callback(client.close)
-        run = Run(clients, helper, pathlib.Path(folder), cluster)
+        run = Run(clients, helper, folder, cluster)
         run.all()
     seconds = round(time.monotonic() - begun, 1)
 
-    table("client", given.names, [*FEATURES, *([LEADER_KILLED] if cluster else [])], run.features)
-    table("written by \\ read by", given.names, given.names, run.cross)
-    for name in given.names:
+    table("client", names, [*FEATURES, *([LEADER_KILLED] if cluster else [])], run.features)
+    table("written by \\ read by", names, names, run.cross)
+    for name in names:
         for what, _ in UNWRITABLE.get(name, []):
             print(f"n.a. {name} cannot write {what}")
     for (row, column), reason in run.features.remarks():
         print(f"n.a. {row}, {column}: {reason}")
+
     failures = run.features.failures() + run.cross.failures()
-    for (row, column), reason in failures:
-        print(f"FAIL {row}, {column}: {reason}")
-    print(f"{len(failures)} failures in {seconds} s")
-    if given.report:
+    if report_file:
         outcome = {
             "seconds": seconds,
             "failures": len(failures),
             "features": run.features.report(),
             "cross": run.cross.report(),
         }
-        given.report.write_text(json.dumps(outcome, indent=2) + "\n")
-    sys.exit(1 if failures else 0)
-
-
-if __name__ == "__main__":
-    main()
+        report_file.write_text(json.dumps(outcome, indent=2) + "\n")
+    if failures:
+        raise Failure("\n".join(f"{row}, {column}: {reason}" for (row, column), reason in failures))

@@ -5,13 +5,13 @@ import concurrent.futures
 import contextlib
 import random
 import signal
-import subprocess
-import time
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, ClusterMetadata
-from launcher import Cluster
-from network import Network
+
+from tests.harness.cluster import Cluster
+from tests.harness.network import Network
+from tests.harness.wait import wait_for
 
 KINDS = ("kill", "pause", "cut", "move")
 DEADLINE_S = 60
@@ -28,14 +28,14 @@ def leaders(seen: ClusterMetadata) -> dict[tuple[str, int], int]:
 class Faults:
     """`long_share` of the faults last until the controller has fenced the node, which removes it from the clients' lists of brokers."""
 
-    def __init__(self, binary: str, cluster: Cluster, network: Network, seed: int, long_share: float) -> None:
-        self.binary, self.cluster, self.network, self.random = binary, cluster, network, random.Random(seed)
+    def __init__(self, cluster: Cluster, network: Network, seed: int, long_share: float) -> None:
+        self.cluster, self.network, self.random = cluster, network, random.Random(seed)
         self.long_share = long_share
         self.counts: collections.Counter[str] = collections.Counter()
 
     def inject(self, kind: str) -> None:
         """Returns when the fault is over."""
-        self.command("cluster", "health", "--wait", DEADLINE_S)
+        self.cluster.run("cluster", "health", "--wait", DEADLINE_S)
         partitions = metadata(self.cluster.address).topics["__transaction_state"].partitions.values()
         node = self.random.choice([one.leader for one in partitions if one.leader > 0] or list(self.cluster.brokers))
         getattr(self, kind)(node)
@@ -61,24 +61,19 @@ class Faults:
         """Transfers all leaderships of a node. Its clients keep their connections."""
         moves = [(*one, "--to", self.peer(node)) for one, leader in leaders(metadata(self.cluster.address)).items() if leader == node]
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
-            list(pool.map(lambda move: self.command("partition", "transfer-leader", *move), moves))
+            list(pool.map(lambda move: self.cluster.run("partition", "transfer-leader", *move), moves))
 
     def peer(self, node: int) -> int:
         return self.random.choice([peer for peer in self.cluster.brokers if peer != node])
 
     def wait_for_failover(self, node: int) -> None:
-        until_fenced, deadline = self.random.random() < self.long_share, time.monotonic() + DEADLINE_S
-        while time.monotonic() < deadline:
+        until_fenced = self.random.random() < self.long_share
+
+        def has_failed_over() -> bool:
             # The client may pick the faulty node, and wait for it in vain.
             with contextlib.suppress(KafkaException):
                 seen = metadata(self.cluster.brokers[self.peer(node)].address, 1)
-                if {node, -1}.isdisjoint(leaders(seen).values()) and not (until_fenced and node in seen.brokers):
-                    return
-            time.sleep(0.2)
-        raise SystemExit(f"the other nodes did not take over from node {node} within {DEADLINE_S} s")
+                return {node, -1}.isdisjoint(leaders(seen).values()) and not (until_fenced and node in seen.brokers)
+            return False
 
-    def command(self, *arguments: object) -> None:
-        words = list(map(str, arguments))
-        done = subprocess.run([self.binary, *words, "-b", self.cluster.address], capture_output=True, text=True)
-        if done.returncode:
-            raise SystemExit(f"highwater {' '.join(words)} failed: {done.stdout}{done.stderr}")
+        wait_for(f"the other nodes to take over from node {node}", has_failed_over, DEADLINE_S, interval=0.2)

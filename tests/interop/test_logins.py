@@ -1,7 +1,5 @@
 """Writes, reads and joins groups with clients of other projects on one node that knows its clients: by SCRAM over TLS, by a
 certificate, and by a password in plain text.
-
-secure.py BINARY. Needs tests/interop/install to have run.
 """
 
 import concurrent.futures
@@ -9,17 +7,15 @@ import contextlib
 import json
 import os
 import pathlib
-import subprocess
-import sys
-import tempfile
+from typing import Any
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE / "groups"), str(HERE / "python")]
+import pytest
 
-import clients as members  # noqa: E402
-from driver import CLIENTS, HELPER, Client, record, same, write  # noqa: E402
-from group import Member  # noqa: E402
-from launcher import Node  # noqa: E402
+from tests.harness.check import Failure
+from tests.harness.node import Node, create_certificates
+from tests.interop.driver import CLIENTS, HELPER, Client, record, same, write
+from tests.interop.groups import clients as members
+from tests.interop.groups.group import Member
 
 USER, PASSWORD = "app", "a long password, with a comma"
 DEADLINE_S = 60
@@ -44,7 +40,7 @@ def ways(tls):
 
 def start_broker(binary, folder):
     tls = folder / "tls"
-    subprocess.run([binary, "certificates", tls, "--nodes", "localhost", "--client", USER], check=True, capture_output=True)
+    create_certificates(binary, tls, "--nodes", "localhost", "--client", USER)
     return tls, Node(
         binary,
         folder / "data",
@@ -88,40 +84,37 @@ def join_group(name, address, topic):
         with member.changed:
             member.changed.wait_for(lambda: member.has_ended or is_done(member), DEADLINE_S)
         if member.has_ended or not is_done(member):
-            raise SystemExit(f"{name} did not read and commit {len(RECORDS)} records: {member.story()}")
+            raise Failure(f"{name} did not read and commit {len(RECORDS)} records: {member.story()}")
         member.leave()
     finally:
         if member.process.poll() is None:
             member.kill()
 
 
-def run(way, address, file):
+def run_all_clients(way, address, file):
     """Runs all clients one way. How to connect is a variable of this process, which its clients inherit."""
     prefix = way.split()[0].lower()
     topics = {name: f"{prefix}-{name}" for name in CLIENTS}
     create_topics(address, [prefix, *topics.values()], prefix, file)
-    tasks = [(write_and_read, name, address, topic, file) for name, topic in topics.items()]
+    tasks: list[tuple[Any, ...]] = [(write_and_read, name, address, topic, file) for name, topic in topics.items()]
     tasks += [(join_group, name, address, prefix) for name in MEMBERS]
     with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
         done = {(act.__name__, name): pool.submit(act, name, *rest) for act, name, *rest in tasks}
     failed = [f"{way}, {act} {name}: {one.exception()}" for (act, name), one in done.items() if one.exception()]
     if failed:
-        raise SystemExit("\n".join(failed))
+        raise Failure("\n".join(failed))
     print(f"{way}: {len(CLIENTS)} clients write and read, {len(MEMBERS)} join groups", flush=True)
 
 
-def main(binary):
-    with tempfile.TemporaryDirectory() as folder:
-        folder = pathlib.Path(folder)
-        file = write(folder / "records.json", RECORDS)
-        tls, broker = start_broker(binary, folder)
-        with broker.running():
-            for way, (listener, settings) in ways(tls).items():
-                security = folder / "security.json"
-                security.write_text(json.dumps({"security.protocol": listener, **settings}))
-                os.environ["INTEROP_SECURITY"] = str(security)
-                run(way, broker.listeners[listener], file)
+@pytest.mark.short
+@pytest.mark.installs("tests/interop/install")
+@pytest.mark.parametrize("way", ways(pathlib.Path()))
+def test_all_clients_log_in(way, binary, folder):
+    tls, broker = start_broker(binary, folder)
+    listener, settings = ways(tls)[way]
+    security = folder / "security.json"
+    security.write_text(json.dumps({"security.protocol": listener, **settings}))
+    os.environ["INTEROP_SECURITY"] = str(security)
 
-
-if __name__ == "__main__":
-    main(sys.argv[1])
+    with broker.running():
+        run_all_clients(way, broker.listeners[listener], write(folder / "records.json", RECORDS))

@@ -1,18 +1,16 @@
 """Secures a topic with Apache Kafka's own tools, all with `--command-config`, on a node that `--tls` secures: users, passwords, ACLs
 and quotas. Then a user writes and reads with Kafka's console clients, and kcat tries what is forbidden.
-
-tools.py BINARY. Needs kcat and Java; tests/interop/install fetches the tools.
 """
 
 import os
-import pathlib
 import subprocess
-import sys
-import tempfile
 
-from launcher import node_in
+import pytest
 
-TOOLS = pathlib.Path(__file__).resolve().parent.parent.parent / "target" / "interop" / "tools"
+from tests.harness.check import Failure
+from tests.harness.node import create_certificates, node_in
+from tests.harness.programs import INTEROP, JAVA
+
 ADMIN, PASSWORD = "admin", "admin's password"
 USER, FIRST, SECOND = "orders", "first", "second"
 DEADLINE_S = 60
@@ -30,14 +28,12 @@ class Tools:
         )
 
     def run(self, name, *arguments, given=""):
-        # A short-lived tool is quicker without the second compiler.
-        flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m", "-cp", f"{TOOLS}/*"]
         connection = ["--bootstrap-server", self.address, "--command-config", str(self.config)]
-        command = ["java", *flags, f"org.apache.kafka.tools.{name}", *connection, *arguments]
+        command = [*JAVA, "-Xmx128m", "-cp", f"{INTEROP}/tools/*", f"org.apache.kafka.tools.{name}", *connection, *arguments]
         done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=DEADLINE_S)
         said = done.stdout + done.stderr
         if done.returncode != 0 or "Error" in said:
-            raise SystemExit(f"{name} {arguments}: {said}")
+            raise Failure(f"{name} {arguments}: {said}")
         return done.stdout
 
     def acls(self, *arguments):
@@ -74,25 +70,20 @@ class Kcat:
     def write(self, password):
         done = self.run(password, "-P", given="accepted\n")
         if done.returncode != 0:
-            raise SystemExit(f"kcat cannot write: {done.stderr}")
+            raise Failure(f"kcat cannot write: {done.stderr}")
 
     def may_not(self, reason, password, *arguments):
         done = self.run(password, *arguments, given="refused\n")
         if done.returncode == 0:
-            raise SystemExit(f"kcat {arguments} succeeds, and should report: {reason}")
-        expect(reason, done.stderr.lower())
-
-
-def expect(part, text):
-    if part not in text:
-        raise SystemExit(f"{part!r} is missing in {text!r}")
+            raise Failure(f"kcat {arguments} succeeds, and should report: {reason}")
+        assert reason in done.stderr.lower()
 
 
 def secure(admin, user, kcat):
     write, read = ("-P",), ("-C", "-e", "-q")
     admin.run("TopicCommand", "--create", "--topic", "orders")
     admin.set_password(FIRST)
-    expect("SCRAM-SHA-512=iterations=8192", admin.configs("--entity-type", "users", "--entity-name", USER, "--describe"))
+    assert "SCRAM-SHA-512=iterations=8192" in admin.configs("--entity-type", "users", "--entity-name", USER, "--describe")
     kcat.may_not("authorization failed", FIRST, *write)
 
     allow = ("--add", "--allow-principal", f"User:{USER}")
@@ -101,15 +92,15 @@ def secure(admin, user, kcat):
     kcat.may_not("authorization failed", FIRST, *read)
     admin.acls(*allow, "--consumer", "--topic", "orders", "--group", "billing")
     reading = ("--topic", "orders", "--group", "billing", "--from-beginning", "--max-messages", "1")
-    expect("accepted\n", user.run("consumer.ConsoleConsumer", *reading))
-    expect("billing", user.run("consumer.group.ConsumerGroupCommand", "--describe", "--group", "billing"))
+    assert "accepted\n" in user.run("consumer.ConsoleConsumer", *reading)
+    assert "billing" in user.run("consumer.group.ConsumerGroupCommand", "--describe", "--group", "billing")
     listed = admin.acls("--list", "--topic", "orders", "--resource-pattern-type", "match")
-    expect(f"principal=User:{USER}, host=*, operation=WRITE, permissionType=ALLOW", listed)
-    expect("patternType=PREFIXED", listed)
+    assert f"principal=User:{USER}, host=*, operation=WRITE, permissionType=ALLOW" in listed
+    assert "patternType=PREFIXED" in listed
 
     entity = ("--entity-type", "users", "--entity-name", USER, "--entity-type", "clients", "--entity-default")
     admin.configs(*entity, "--alter", "--add-config", "producer_byte_rate=1048576,consumer_byte_rate=2097152")
-    expect("producer_byte_rate=1048576", admin.configs(*entity, "--describe"))
+    assert "producer_byte_rate=1048576" in admin.configs(*entity, "--describe")
 
     admin.acls("--remove", "--force", "--topic", "orders")
     kcat.may_not("authorization failed", FIRST, *read)
@@ -120,16 +111,11 @@ def secure(admin, user, kcat):
     kcat.may_not("authentication failure", SECOND, *write)
 
 
-def main(binary):
-    with tempfile.TemporaryDirectory() as folder:
-        folder = pathlib.Path(folder)
-        subprocess.run([binary, "certificates", folder / "tls", "--nodes", "localhost"], check=True, capture_output=True)
-        os.environ["HIGHWATER_ADMIN"], os.environ["HIGHWATER_ADMIN_PASSWORD"] = ADMIN, PASSWORD
-        with node_in(binary, folder, flags=["--tls", folder / "tls" / "localhost"]).running() as broker:
-            admin, user = Tools(broker.address, folder, ADMIN, PASSWORD), Tools(broker.address, folder, USER, FIRST)
-            secure(admin, user, Kcat(broker.address, folder / "tls" / "ca.crt"))
-    print("Apache Kafka's tools manage users, ACLs and quotas")
-
-
-if __name__ == "__main__":
-    main(sys.argv[1])
+@pytest.mark.long
+@pytest.mark.installs("tests/interop/install")
+def test_kafkas_tools_manage_users_acls_and_quotas(binary, folder):
+    create_certificates(binary, folder / "tls", "--nodes", "localhost")
+    os.environ["HIGHWATER_ADMIN"], os.environ["HIGHWATER_ADMIN_PASSWORD"] = ADMIN, PASSWORD
+    with node_in(binary, folder, flags=["--tls", folder / "tls" / "localhost"]).running() as broker:
+        admin, user = Tools(broker.address, folder, ADMIN, PASSWORD), Tools(broker.address, folder, USER, FIRST)
+        secure(admin, user, Kcat(broker.address, folder / "tls" / "ca.crt"))

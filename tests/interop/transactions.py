@@ -11,31 +11,25 @@ Each client is a program with three forms, and none is restarted: an error that 
   copy  BOOTSTRAP TOPIC PARTITIONS ID COUNT TO
   read  BOOTSTRAP TOPIC PARTITIONS COUNT       prints the committed values as a JSON list
 
-Each fault happens once, and more often with TEST_SIZE=long.
+test_transactions.py chooses the faults.
 """
 
-import argparse
 import collections
 import json
-import os
 import pathlib
-import random
-import shutil
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterable
 
 from confluent_kafka import Consumer, IsolationLevel, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
-from faults import KINDS, Faults
-from launcher import Cluster
-from network import Network
+
+from tests.harness.check import Failure
+from tests.harness.programs import DEBUG_BUILD, INTEROP, java_client
+from tests.interop.faults import KINDS, Faults
 
 HERE = pathlib.Path(__file__).resolve().parent
-INSTALLED = HERE.parent.parent / "target" / "interop"
-TARGET = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", INSTALLED.parent)).absolute()
 NODES = PARTITIONS = 3
 TOPICS = WRITTEN, COPIED = "written", "copied"
 # With few internal partitions, each fault hits the coordinator of several clients.
@@ -46,19 +40,14 @@ TIMEOUT_S = 3
 STABLE_WITHIN_S = TIMEOUT_S + 20
 
 
-def java(version: str) -> list[str]:
-    libs = INSTALLED / f"java-{version}"
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{libs}/*:{libs}", "Transactions"]
-
-
 def all_clients() -> dict[str, list[str]]:
     return {
-        "java-4.4": java("4.4"),
-        "java-3.9": java("3.9"),
+        "java-4.4": java_client("4.4", "Transactions", heap_mib=256),
+        "java-3.9": java_client("3.9", "Transactions", heap_mib=256),
         "confluent-kafka": [sys.executable, "-B", str(HERE / "python" / "confluent_transactions.py")],
-        "franz-go": [str(INSTALLED / "go-clients"), "transactions"],
-        "sarama": [str(INSTALLED / "go-clients"), "sarama-transactions"],
-        "highwater": [str(TARGET / "debug" / "transactions")],
+        "franz-go": [str(INTEROP / "go-clients"), "transactions"],
+        "sarama": [str(INTEROP / "go-clients"), "sarama-transactions"],
+        "highwater": [str(DEBUG_BUILD / "transactions")],
     }
 
 
@@ -66,14 +55,14 @@ def compare(what: str, values: Iterable[str], committed: Iterable[str]) -> None:
     found, wanted = collections.Counter(values), collections.Counter(committed)
     if found != wanted:
         missing, extra = list(wanted - found), list(found - wanted)
-        raise SystemExit(f"{what}: {len(missing)} values are missing {missing[:5]}, {len(extra)} are aborted or repeated {extra[:5]}")
+        raise Failure(f"{what}: {len(missing)} values are missing {missing[:5]}, {len(extra)} are aborted or repeated {extra[:5]}")
 
 
 def partitions_of(*topics: str) -> list[TopicPartition]:
     return [TopicPartition(topic, partition, 0) for topic in topics for partition in range(PARTITIONS)]
 
 
-class Test:
+class Workload:
     def __init__(self, clients: dict[str, list[str]], bootstrap: str, directory: pathlib.Path) -> None:
         self.clients, self.bootstrap, self.directory = clients, bootstrap, directory
         self.settings: dict[str, str | int | float | bool] = {"bootstrap.servers": bootstrap, "log_level": 0, "reconnect.backoff.max.ms": 200}
@@ -99,7 +88,7 @@ class Test:
     def running(self) -> set[str]:
         for name, program in self.programs.items():
             if program.poll():
-                raise SystemExit(f"{name} failed: {(self.directory / f'{name}.log').read_text()[-3000:]}")
+                raise Failure(f"{name} failed: {(self.directory / f'{name}.log').read_text()[-3000:]}")
         return {name for name, program in self.programs.items() if program.returncode is None}
 
     def start_round(self, count: int) -> None:
@@ -130,7 +119,7 @@ class Test:
         while silent := silent & self.running():
             slowest = ", ".join(sorted(silent))
             if time.time() > begun + DEADLINE_S:
-                raise SystemExit(f"no progress within {DEADLINE_S} s: {slowest}")
+                raise Failure(f"no progress within {DEADLINE_S} s: {slowest}")
             for message in self.watcher.consume(10000, 0.05):
                 if not message.error() and message.timestamp()[1] >= begun * 1000:
                     silent.discard((message.value() or b"").decode().split()[0])
@@ -158,7 +147,7 @@ class Test:
         while stuck := {name: at for name, at in self.latest_offsets(IsolationLevel.READ_COMMITTED).items() if at < ends[name]}:
             self.running()
             if time.monotonic() > begun + STABLE_WITHIN_S:
-                raise SystemExit(f"after {STABLE_WITHIN_S} s the last stable offsets {stuck} are still below {ends}")
+                raise Failure(f"after {STABLE_WITHIN_S} s the last stable offsets {stuck} are still below {ends}")
             time.sleep(0.2)
         return time.monotonic() - begun
 
@@ -167,7 +156,7 @@ class Test:
         while unfinished:
             message = consumer.poll(DEADLINE_S)
             if message is None:
-                raise SystemExit(f"the partitions {unfinished} of {topic} were not read within {DEADLINE_S} s")
+                raise Failure(f"the partitions {unfinished} of {topic} were not read within {DEADLINE_S} s")
             if not (error := message.error()):
                 values.append((message.value() or b"").decode())
             elif error.code() == KafkaError._PARTITION_EOF:
@@ -220,41 +209,3 @@ class Test:
             program.kill()
             program.wait()
         self.watcher.close()
-
-
-def main() -> None:
-    is_long = os.environ.get("TEST_SIZE") == "long"
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("binary", help="the broker")
-    parser.add_argument("count", nargs="?", type=int, default=180 if is_long else 36, help="transactions of a writer in a round")
-    parser.add_argument("--only", nargs="+", choices=list(all_clients()), help="run only these clients")
-    parser.add_argument("--faults", nargs="+", choices=KINDS, default=KINDS, help="inject only these faults")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="choose faults and nodes by this seed")
-    given = parser.parse_args()
-    clients = {name: command for name, command in all_clients().items() if not given.only or name in given.only}
-    if "highwater" in clients and subprocess.call([HERE.parent / "scripts/shared-build", "build"]):
-        sys.exit(1)
-    for program in (given.binary, *(command[0] for command in clients.values())):
-        if not shutil.which(program):
-            parser.error(f"{program} is missing: run `cargo build --workspace` and tests/interop/install")
-    network = Network(NODES)
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="transactions-"))
-    print(f"seed {given.seed}; a failure leaves logs and data in {directory}", flush=True)
-    cluster = Cluster(given.binary, directory, NODES, *SETTINGS, host=network.address, wrapper=network.enter)
-    faults = Faults(given.binary, cluster, network, given.seed, long_share=0.2 if is_long else 0)
-    plan = list(given.faults) * (8 if is_long else 1)
-    faults.random.shuffle(plan)
-    try:
-        cluster.start()
-        test = Test(clients, cluster.address, directory)
-        try:
-            test.run(faults, plan, given.count)
-        finally:
-            test.end()
-    finally:
-        cluster.end()
-    shutil.rmtree(directory)
-
-
-if __name__ == "__main__":
-    main()

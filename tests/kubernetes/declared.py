@@ -4,7 +4,8 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from steps import (
+
+from tests.kubernetes.steps import (
     APPLY,
     CERTIFICATE,
     MANUAL,

@@ -2,8 +2,8 @@
 
 import json
 
-from load import Load
-from steps import (
+from tests.kubernetes.load import Load
+from tests.kubernetes.steps import (
     APPLY,
     HEALTHY,
     IMAGE,

@@ -2,7 +2,7 @@
 
 import time
 
-from steps import APPLY, HEALTHY, PLAIN, ROLLED, checked_load, from_manual, refused, run, uninstall, until, write_values
+from tests.kubernetes.steps import APPLY, HEALTHY, PLAIN, ROLLED, checked_load, from_manual, refused, run, uninstall, until, write_values
 
 # The flags of the install, how its pods fail, and the flags of the upgrade.
 MISTAKES = [

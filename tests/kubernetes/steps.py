@@ -1,4 +1,4 @@
-"""The commands of the manual, and the checks around them, for all parts of `operate.py`."""
+"""The commands of the manual, and the checks around them, for all parts of `test_operate.py`."""
 
 import contextlib
 import json
@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from load import TOPIC, Load
+from tests.harness.programs import ROOT
+from tests.harness.wait import wait_for
+from tests.kubernetes.load import TOPIC, Load
 
-ROOT = Path(__file__).resolve().parents[2]
 MANUAL = "".join(page.read_text() for page in ROOT.glob("docs/operate/kubernetes*.md"))
 SERVICE = "highwater.default.svc"
 HOST = "10.10.0.1"
@@ -49,10 +50,7 @@ def refused(command: str, reason: str) -> None:
 
 
 def until(what: str, holds: Callable[[], object]) -> None:
-    deadline = time.monotonic() + TIMEOUT_S
-    while not holds():
-        assert time.monotonic() < deadline, f"timed out: {what}"
-        time.sleep(1)
+    wait_for(f"this: {what}", holds, TIMEOUT_S, interval=1)
 
 
 def pod(ordinal: int, path: str) -> str:

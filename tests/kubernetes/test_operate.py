@@ -3,16 +3,19 @@
 import json
 import os
 import ssl
-import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from declared import declared
-from growing import growing, growing_by_kubectl
-from load import Load
-from mistakes import failed_installs
-from steps import (
+import pytest
+
+from tests.harness.programs import ROOT
+from tests.kubernetes.declared import declared
+from tests.kubernetes.growing import growing, growing_by_kubectl
+from tests.kubernetes.load import Load
+from tests.kubernetes.mistakes import failed_installs
+from tests.kubernetes.steps import (
     APPLY,
     CERTIFICATE,
     HEALTHY,
@@ -23,7 +26,6 @@ from steps import (
     PLAIN,
     RESTART,
     ROLLED,
-    ROOT,
     SECRET,
     SERVICE,
     TIMEOUT_S,
@@ -176,27 +178,33 @@ PARTS = {
 }
 
 
-def main() -> None:
+@pytest.fixture(scope="module")
+def operators_folder(binary: str) -> Iterator[None]:
+    """Works in a folder with the chart and the program, as the manual's reader does. Imports the program's image."""
+    if "WORK" not in os.environ:
+        pytest.fail("this test runs on the host of a new Kubernetes: start it with tests/kubernetes/run", pytrace=False)
     work = Path(os.environ["WORK"]) / "operator"
     work.mkdir()
-    os.chdir(work)
-    Path("broker").symlink_to(ROOT / "broker")
-    Path("highwater").symlink_to(os.environ["BINARY"])
-    os.environ["PATH"] = f"{work}:{os.environ['PATH']}"
-    assert HW in MANUAL
-    add_image("new", Path(os.environ["BINARY"]))
-    run("ctr -n k8s.io content ls --quiet | xargs -n 1 ctr -n k8s.io content get | grep --count Healthcheck")
+    (work / "broker").symlink_to(ROOT / "broker")
+    (work / "highwater").symlink_to(binary)
 
-    for name in sys.argv[1:] or PARTS:
-        print(f"== {name}")
-        try:
-            PARTS[name]()
-        except Exception:
-            print(run("kubectl get pods -o wide; kubectl events | tail -20; kubectl logs -l app.kubernetes.io/instance --prefix", may_fail=True))
-            raise
-        uninstall()
-    print("all operations on Kubernetes have worked")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.chdir(work)
+        patch.setenv("PATH", str(work), prepend=":")
+        assert HW in MANUAL
+        add_image("new", Path(binary))
+        run("ctr -n k8s.io content ls --quiet | xargs -n 1 ctr -n k8s.io content get | grep --count Healthcheck")
+        yield
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.long
+@pytest.mark.root
+@pytest.mark.usefixtures("operators_folder")
+@pytest.mark.parametrize("part", PARTS)
+def test_operation(part: str) -> None:
+    try:
+        PARTS[part]()
+    except Exception:
+        print(run("kubectl get pods -o wide; kubectl events | tail -20; kubectl logs -l app.kubernetes.io/instance --prefix", may_fail=True))
+        raise
+    uninstall()

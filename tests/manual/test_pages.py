@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
-"""Runs the commands and programs of some pages as they are printed, and compares the output that the pages show: run [PAGE...]
+"""Runs the commands and programs of some pages as they are printed, and compares the output that the pages show.
 
-The pages share a temporary directory and a network namespace, so that their ports are free. A build of their own takes too long
+The pages share a temporary directory. Each has a network namespace, so its ports are free. A build of their own takes too long
 for tests/run. So `cargo run --` and `target/debug/highwater` lead to the binary of the tests, or to BINARY,
 and `cargo build` does nothing. With TEST_SIZE=long, the pages run with the real cargo in a fresh clone of the last commit.
 
@@ -30,40 +29,38 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
-import urllib.request
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+import pytest
+
+from tests.harness.check import Failure
+from tests.harness.network import own_network
+from tests.harness.node import HTTP
+from tests.harness.programs import INTEROP, ROOT, broker
+from tests.harness.wait import poll, wait_for
+
 PAGES_IN_CLONE = ["README.md", "docs/start/tutorial.md"]
 QUICK_STARTS = [f"docs/start/{language}.md" for language in ("python", "java", "go", "nodejs")]
 PAGES = [*PAGES_IN_CLONE, "docs/operate/topics.md", "docs/operate/consumer-groups.md", *QUICK_STARTS]
-CLIENTS = ROOT / "target/interop"
 IS_LONG = os.environ.get("TEST_SIZE") == "long"
 DEADLINE_SECONDS = 90
 BUILD_DEADLINE_SECONDS = 2 * 3600
 POLL_SECONDS = 0.25
 CLOSE_SECONDS = 3
-# Holds the id of the process that has its own network.
-ISOLATED = "MANUAL_ISOLATED"
 
 CARGO_WITHOUT_BUILDS = """#!/bin/sh
 case "$*" in
   build) ;;
   "run -- "*) shift 2; exec target/debug/highwater "$@" ;;
-  *) echo "tests/manual/run does not know: cargo $*" >&2; exit 1 ;;
+  *) echo "the test of the manual does not know: cargo $*" >&2; exit 1 ;;
 esac
 """
 FENCED_BLOCK_OR_LINK = re.compile(r"^```(?P<words>[^\n]*)\n(?P<text>.*?)^```$|<(?P<url>http://127\.0\.0\.1[^>]*)>", re.MULTILINE | re.DOTALL)
 FILE_NAME = re.compile(r"`(?P<name>[\w/.-]+)`:\n\n\Z")
 # Bash prints this at some time after a background job was killed.
 KILLED_JOB = re.compile(r"^.*: line \d+: +\d+ Killed .*\n", re.MULTILINE)
-
-
-class Failure(Exception):
-    """A page does not do what it says."""
 
 
 @dataclass
@@ -99,6 +96,14 @@ class File:
 
 
 Step = Block | Link | File
+
+
+@dataclass
+class Reader:
+    """The clone and the environment variables of somebody who follows the pages."""
+
+    clone: Path
+    environment: dict[str, str]
 
 
 class Terminal:
@@ -138,39 +143,29 @@ class Terminal:
         os.killpg(self.shell.pid, signal.SIGKILL)
         self.shell.wait()
         with contextlib.suppress(ProcessLookupError):
-            for _ in attempts(CLOSE_SECONDS, 0.02):
-                os.killpg(self.shell.pid, 0)
+            # The signal 0 raises the error once the last process is gone.
+            poll(lambda: os.killpg(self.shell.pid, 0), CLOSE_SECONDS, 0.02)
 
 
-def main() -> None:
-    enter_network()
-    pages = sys.argv[1:] or PAGES
+@pytest.fixture(scope="module")
+def reader() -> Iterator[Reader]:
     with tempfile.TemporaryDirectory(prefix="highwater-manual-") as folder:
         clone = Path(folder) / "clone"
-        environment = prepare_clone(clone)
-        for page in pages:
-            try:
-                run_page(page, clone, environment)
-            except Failure as failure:
-                for log in sorted(clone.glob("target/*/*.log")):
-                    print(f"== {log.name}\n{log.read_text()}", file=sys.stderr)
-                sys.exit(f"{page}: {failure}")
-            print(f"{page} works as printed", flush=True)
+        yield Reader(clone, prepare_clone(clone))
 
 
-def enter_network() -> None:
-    """Starts this program again, in a network namespace that has only the loopback interface."""
-    if os.environ.get(ISOLATED) != str(os.getpid()):
-        if IS_LONG:
-            subprocess.run(["cargo", "fetch", "--locked"], cwd=ROOT, check=True)
-        os.environ[ISOLATED] = str(os.getpid())
-        user = ["--map-root-user"] if os.getuid() else []
-        os.execvp("unshare", ["unshare", *user, "--net", sys.executable, *sys.orig_argv[1:]])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    # Lets the terminals close when the test is stopped.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    # A background job inherits an ignored SIGINT, and would pass that on to the programs that Ctrl-C has to end.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
+@pytest.mark.short
+@pytest.mark.root
+@pytest.mark.installs("tests/interop/install")
+@pytest.mark.parametrize("page", PAGES)
+def test_a_page_works_as_printed(page: str, reader: Reader) -> None:
+    try:
+        with own_network():
+            run_page(page, reader.clone, reader.environment)
+    except Failure:
+        for log in sorted(reader.clone.glob("target/*/*.log")):
+            print(f"== {log.name}\n{log.read_text()}")
+        raise
 
 
 def run_page(page: str, clone: Path, environment: dict[str, str]) -> None:
@@ -188,19 +183,17 @@ def run_page(page: str, clone: Path, environment: dict[str, str]) -> None:
 
 def provide_clients(directory: Path, environment: dict[str, str]) -> dict[str, str]:
     """Puts the Kafka clients where the downloads of the quick starts would, and returns the environment that finds them."""
-    if not CLIENTS.exists():
-        raise Failure("the Kafka clients are not installed: run tests/interop/install first")
-    (directory / "lib").symlink_to(CLIENTS / "java-4.4")
-    (directory / "node_modules").symlink_to(CLIENTS / "node/node_modules")
+    (directory / "lib").symlink_to(INTEROP / "java-4.4")
+    (directory / "node_modules").symlink_to(INTEROP / "node/node_modules")
     for name in ("go.mod", "go.sum"):
         shutil.copy(ROOT / "tests/interop/go" / name, directory)
-    return environment | {"PATH": f"{CLIENTS}/venv/bin:{environment['PATH']}", "PYTHONUNBUFFERED": "1"}
+    return environment | {"PATH": f"{Path(sys.executable).parent}:{environment['PATH']}", "PYTHONUNBUFFERED": "1"}
 
 
 def read_steps(page: Path) -> list[Step]:
     text = page.read_text()
     if "\n\n    " in FENCED_BLOCK_OR_LINK.sub("block", text):
-        sys.exit(f"{page} has an indented block, which would not be run: fence it")
+        raise Failure(f"{page} has an indented block, which would not be run: fence it")
 
     steps: list[Step] = []
     for match in FENCED_BLOCK_OR_LINK.finditer(text):
@@ -215,9 +208,9 @@ def read_steps(page: Path) -> list[Step]:
         elif language not in ("sh", "text") and (file := FILE_NAME.search(text, endpos=match.start())):
             steps.append(File(file["name"], match["text"]))
         else:
-            sys.exit(f"{page} has a block that is neither commands, their output nor a file: ```{match['words']}")
+            raise Failure(f"{page} has a block that is neither commands, their output nor a file: ```{match['words']}")
     if not steps:
-        sys.exit(f"{page} has no commands")
+        raise Failure(f"{page} has no commands")
     return steps
 
 
@@ -256,12 +249,12 @@ def prepare_clone(clone: Path) -> dict[str, str]:
     environment = {name: value for name, value in os.environ.items() if not ours.fullmatch(name)}
     environment["TMPDIR"] = str(clone.parent)
     if IS_LONG:
+        subprocess.run(["cargo", "fetch", "--locked"], cwd=ROOT, check=True)
         subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
         return environment
 
-    binary = os.environ.get("BINARY") or subprocess.check_output([ROOT / "tests/scripts/debug-broker"], text=True).strip()
     (clone / "target/debug").mkdir(parents=True)
-    (clone / "target/debug/highwater").symlink_to(Path(binary).resolve())
+    (clone / "target/debug/highwater").symlink_to(Path(broker()).resolve())
 
     cargo = clone.parent / "bin/cargo"
     cargo.parent.mkdir()
@@ -272,16 +265,15 @@ def prepare_clone(clone: Path) -> dict[str, str]:
 
 
 def open_link(link: Link) -> None:
-    without_proxies = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        without_proxies.open(link.url, timeout=DEADLINE_SECONDS).close()
+        HTTP.open(link.url, timeout=DEADLINE_SECONDS).close()
     except OSError as error:
         raise Failure(f"{link.url}: {error}") from error
 
 
 def start_server(block: Block, terminal: Terminal) -> None:
     terminal.start(block)
-    wait_for(lambda: "highwater is ready" in terminal.output() or terminal.status() is not None, block, terminal)
+    wait_in_terminal(lambda: "highwater is ready" in terminal.output() or terminal.status() is not None, block, terminal)
     if terminal.status() is not None:
         raise Failure(f"the server has ended:\n{block.commands}\n{terminal.output()}")
 
@@ -293,38 +285,25 @@ def run_until_output(block: Block, terminal: Terminal) -> None:
         raise Failure(f"the page shows no output to wait for:\n{block.commands}")
 
     terminal.start(block)
-    wait_for(lambda: bool(expected.search(squeeze(terminal.output()))) or terminal.status() is not None, block, terminal)
+    wait_in_terminal(lambda: bool(expected.search(squeeze(terminal.output()))) or terminal.status() is not None, block, terminal)
     if terminal.status() is not None:
         raise Failure(f"these commands have ended before Ctrl-C:\n{block.commands}\n{terminal.output()}")
 
     terminal.press_ctrl_c()
-    wait_for(lambda: terminal.status() is not None, block, terminal)
+    wait_in_terminal(lambda: terminal.status() is not None, block, terminal)
 
 
 def run_block(block: Block, terminal: Terminal) -> None:
-    for _ in attempts(block.deadline_seconds(), POLL_SECONDS):
+    def does_as_printed() -> bool:
         terminal.start(block)
-        wait_for(lambda: terminal.status() is not None, block, terminal)
+        wait_in_terminal(lambda: terminal.status() is not None, block, terminal)
         has_right_status = (terminal.status() != 0) == ("fails" in block.words)
         has_right_output = not block.expected or block.expected.fullmatch(squeeze(terminal.output()))
-        if has_right_status and has_right_output:
-            return
-        if "poll" not in block.words:
-            break
-    raise Failure(f"these commands differ from the page:\n{block.commands}\nstatus {terminal.status()}, output:\n{terminal.output()}")
+        return bool(has_right_status and has_right_output)
+
+    if not poll(does_as_printed, block.deadline_seconds() if "poll" in block.words else 0, POLL_SECONDS):
+        raise Failure(f"these commands differ from the page:\n{block.commands}\nstatus {terminal.status()}, output:\n{terminal.output()}")
 
 
-def wait_for(condition: Callable[[], bool], block: Block, terminal: Terminal) -> None:
-    if not any(condition() for _ in attempts(block.deadline_seconds(), 0.02)):
-        raise Failure(f"these commands take too long:\n{block.commands}\n{terminal.output()}")
-
-
-def attempts(deadline_seconds: float, pause_seconds: float) -> Iterator[None]:
-    deadline = time.monotonic() + deadline_seconds
-    while time.monotonic() < deadline:
-        yield
-        time.sleep(pause_seconds)
-
-
-if __name__ == "__main__":
-    main()
+def wait_in_terminal(condition: Callable[[], bool], block: Block, terminal: Terminal) -> None:
+    wait_for(lambda: f"these commands:\n{block.commands}\n{terminal.output()}", condition, block.deadline_seconds(), 0.02)

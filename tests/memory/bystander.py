@@ -5,8 +5,9 @@ import time
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, Producer
-from tally import TIMEOUT_SECONDS, Tally
-from topics import HEARTBEATS
+
+from tests.memory.tally import TIMEOUT_SECONDS, Tally
+from tests.memory.topics import HEARTBEATS
 
 KIND = "librdkafka"
 RECORD_SECONDS = 0.25

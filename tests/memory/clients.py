@@ -7,14 +7,21 @@ import itertools
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, field
 
-import http_wire
-import kafka_wire
-from connection import Connection
-from kafka_encoding import batch
-from mix import COMMITTED_PARTITIONS, HALF_SENT_PARTITIONS, HTTP_BODY_BYTES, LARGE_PARTITIONS, OFFSET_METADATA_BYTES, TRANSACTIONAL_ID_BYTES, Demand
-from nodes import HTTP_PORT, KAFKA_PORT
-from tally import Rejected, Tally
-from topics import BACKLOG_PARTITIONS, EVENTS, HEARTBEATS, IDLE, LARGE, UPLOADS, Target, large_batch
+from tests.harness.kafka_encoding import batch
+from tests.harness.limited import HTTP_PORT, KAFKA_PORT
+from tests.memory import http_wire, kafka_wire
+from tests.memory.connection import Connection
+from tests.memory.mix import (
+    COMMITTED_PARTITIONS,
+    HALF_SENT_PARTITIONS,
+    HTTP_BODY_BYTES,
+    LARGE_PARTITIONS,
+    OFFSET_METADATA_BYTES,
+    TRANSACTIONAL_ID_BYTES,
+    Demand,
+)
+from tests.memory.tally import Rejected, Tally
+from tests.memory.topics import BACKLOG_PARTITIONS, EVENTS, HEARTBEATS, IDLE, LARGE, UPLOADS, Target, large_batch
 
 RETRY_SECONDS = 1
 # Clients that leave state behind share this many connections to a node.

@@ -4,19 +4,17 @@ import argparse
 import asyncio
 import contextlib
 import itertools
-import resource
 import subprocess
 import tempfile
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
-import kafka_wire
-import nodes
-from connection import Connection
-from driver import FOLDER
-from kafka_encoding import batch
-from mix import MIB
-from tally import Rejected
+from tests.harness.kafka_encoding import batch
+from tests.harness.limited import KAFKA_PORT, LimitedCluster
+from tests.memory import kafka_wire, nodes
+from tests.memory.connection import Connection
+from tests.memory.mix import MIB
+from tests.memory.tally import Rejected
 
 TOPIC = "t"
 PARTITIONS = 200
@@ -25,14 +23,14 @@ ID_BYTES = 40
 CONNECTIONS = 64
 PARTITIONS_OF_TOPIC = 500
 # The node and this program each need a descriptor for a connection, and the node keeps some for its logs.
-MAX_CONNECTIONS = resource.getrlimit(resource.RLIMIT_NOFILE)[0] * 2 // 3
+MAX_CONNECTIONS = nodes.OPEN_FILES * 2 // 3
 
 
-async def count_until_rejected(cluster: nodes.Cluster, create: Callable[[Connection, str], Awaitable[object]]) -> int:
+async def count_until_rejected(cluster: LimitedCluster, create: Callable[[Connection, str], Awaitable[object]]) -> int:
     """`create` adds one thing with a new id."""
     cluster.run("topic", "create", TOPIC, "-p", str(PARTITIONS))
     with Connection() as connection:
-        await connection.connect(cluster.nodes[0].host, nodes.KAFKA_PORT)
+        await connection.connect(cluster.nodes[0].host, KAFKA_PORT)
         for is_of_transactions in (False, True):
             await kafka_wire.call(connection, kafka_wire.find_coordinator(is_of_transactions))
     cluster.run("cluster", "health", "--wait", "60")
@@ -41,7 +39,7 @@ async def count_until_rejected(cluster: nodes.Cluster, create: Callable[[Connect
     async def fill() -> int:
         created = 0
         with Connection() as connection, contextlib.suppress(Rejected):
-            await connection.connect(cluster.nodes[0].host, nodes.KAFKA_PORT)
+            await connection.connect(cluster.nodes[0].host, KAFKA_PORT)
             while True:
                 await create(connection, str(next(serials)).rjust(ID_BYTES, "x"))
                 created += 1
@@ -50,7 +48,7 @@ async def count_until_rejected(cluster: nodes.Cluster, create: Callable[[Connect
     return sum(await asyncio.gather(*(fill() for _ in range(CONNECTIONS))))
 
 
-async def producers(cluster: nodes.Cluster) -> str:
+async def producers(cluster: LimitedCluster) -> str:
     async def create(connection: Connection, _: str) -> None:
         producer_id = kafka_wire.producer_id(await kafka_wire.call(connection, kafka_wire.init_producer_id(None)))
         assert producer_id is not None
@@ -60,23 +58,23 @@ async def producers(cluster: nodes.Cluster) -> str:
     return f"{await count_until_rejected(cluster, create) * PARTITIONS:,}"
 
 
-async def groups(cluster: nodes.Cluster) -> str:
+async def groups(cluster: LimitedCluster) -> str:
     async def create(connection: Connection, name: str) -> None:
         kafka_wire.check_offset_commit(await kafka_wire.call(connection, kafka_wire.offset_commit(name, TOPIC, OFFSETS_OF_GROUP, "")))
 
     return f"{await count_until_rejected(cluster, create):,}"
 
 
-async def transactional_ids(cluster: nodes.Cluster) -> str:
+async def transactional_ids(cluster: LimitedCluster) -> str:
     async def create(connection: Connection, name: str) -> None:
         kafka_wire.producer_id(await kafka_wire.call(connection, kafka_wire.init_producer_id(name)))
 
     return f"{await count_until_rejected(cluster, create):,}"
 
 
-async def replicas(cluster: nodes.Cluster) -> str:
+async def replicas(cluster: LimitedCluster) -> str:
     for topics in itertools.count():
-        command = [str(cluster.binary), "topic", "create", f"t{topics}", "-p", str(PARTITIONS_OF_TOPIC), "-b", cluster.bootstrap()]
+        command = [str(cluster.binary), "topic", "create", f"t{topics}", "-p", str(PARTITIONS_OF_TOPIC), "-b", cluster.address]
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode:
             assert "leaves room for" in done.stderr, done.stderr
@@ -84,12 +82,12 @@ async def replicas(cluster: nodes.Cluster) -> str:
     return f"{topics * PARTITIONS_OF_TOPIC:,}"
 
 
-async def idle_connections(cluster: nodes.Cluster) -> str:
+async def idle_connections(cluster: LimitedCluster) -> str:
     with contextlib.ExitStack() as opened:
         for count in range(MAX_CONNECTIONS):
             connection = opened.enter_context(Connection())
             try:
-                await connection.connect(cluster.nodes[0].host, nodes.KAFKA_PORT)
+                await connection.connect(cluster.nodes[0].host, KAFKA_PORT)
                 await kafka_wire.call(connection, kafka_wire.api_versions())
             except ConnectionError:
                 return f"{count:,}"
@@ -110,12 +108,15 @@ def main() -> None:
     parser.add_argument("binary", type=Path)
     parser.add_argument("limits", type=int, nargs="*", default=[256, 512], metavar="MIB", help="the limits of memory")
     given = parser.parse_args()
-    FOLDER.mkdir(parents=True, exist_ok=True)
+    nodes.FOLDER.mkdir(parents=True, exist_ok=True)
 
     for name, fill in ROWS.items():
         cells = [name]
         for limit in given.limits:
-            with tempfile.TemporaryDirectory(dir=FOLDER) as folder, nodes.started(given.binary.resolve(), Path(folder), 1, limit * MIB) as cluster:
+            with (
+                tempfile.TemporaryDirectory(dir=nodes.FOLDER) as folder,
+                nodes.started(given.binary.resolve(), Path(folder), 1, limit * MIB) as cluster,
+            ):
                 cells.append(asyncio.run(fill(cluster)))
                 assert not cluster.nodes[0].has_ended(), f"the node was killed with {cells[-1]} {name}"
         print("|", " | ".join(cells), "|", flush=True)

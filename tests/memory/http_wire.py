@@ -1,7 +1,7 @@
 """The little of HTTP/1.1 that the clients need."""
 
-from connection import Connection
-from tally import Rejected
+from tests.memory.connection import Connection
+from tests.memory.tally import Rejected
 
 
 def get(path: str) -> bytes:

@@ -5,9 +5,9 @@ from collections.abc import Iterable
 from enum import IntEnum
 from typing import NamedTuple
 
-from connection import Connection
-from kafka_encoding import array, sized, text
-from tally import TIMEOUT_SECONDS, Rejected
+from tests.harness.kafka_encoding import array, sized, text
+from tests.memory.connection import Connection
+from tests.memory.tally import TIMEOUT_SECONDS, Rejected
 
 PRODUCE, FETCH, METADATA, OFFSET_COMMIT, FIND_COORDINATOR, API_VERSIONS, INIT_PRODUCER_ID = 0, 1, 3, 8, 10, 18, 22
 NULL_TEXT = struct.pack(">h", -1)

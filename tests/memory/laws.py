@@ -1,8 +1,8 @@
 """Judges the outcome of a mix."""
 
-from mix import MIB, Mix
-from tally import TIMEOUT_SECONDS, Rejection
-from trial import Outcome
+from tests.memory.mix import MIB, Mix
+from tests.memory.tally import TIMEOUT_SECONDS, Rejection
+from tests.memory.trial import Outcome
 
 # A node acts on its last measurement, so it may still reject a client for this long after its usage has fallen.
 REACTION_SECONDS = 1

@@ -7,8 +7,8 @@ import subprocess
 import time
 from dataclasses import dataclass, field
 
-from nodes import HTTP_PORT, KAFKA_PORT, Cluster, Node
-from tally import TIMEOUT_SECONDS
+from tests.harness.limited import HTTP_PORT, KAFKA_PORT, LimitedCluster, LimitedNode
+from tests.memory.tally import TIMEOUT_SECONDS
 
 OPERATOR_HOST = "127.0.0.1"
 PAUSE_SECONDS = 1
@@ -27,7 +27,7 @@ METRICS = [
 
 @dataclass
 class Operator:
-    cluster: Cluster
+    cluster: LimitedCluster
     failures: set[str] = field(default_factory=set)
     # The first report of health that has named memory.
     memory_warning: str | None = None
@@ -38,7 +38,7 @@ class Operator:
             await asyncio.gather(*(asyncio.to_thread(self.check, node) for node in self.cluster.nodes))
             await asyncio.wait([asyncio.create_task(stopping.wait())], timeout=PAUSE_SECONDS)
 
-    def check(self, node: Node) -> None:
+    def check(self, node: LimitedNode) -> None:
         self.check_health(node)
         self.get(node, "/console/")
 
@@ -47,7 +47,7 @@ class Operator:
                 if f"\n{metric}" not in page:
                     self.failures.add(f"/metrics of node {node.id} lacks {metric}")
 
-    def check_health(self, node: Node) -> None:
+    def check_health(self, node: LimitedNode) -> None:
         """Asks again only after a timeout of the command, which a busy host can cause."""
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
@@ -63,7 +63,7 @@ class Operator:
             if "memory" in finding:
                 self.memory_warning = self.memory_warning or finding
 
-    def health_findings(self, node: Node) -> list[str]:
+    def health_findings(self, node: LimitedNode) -> list[str]:
         command = [str(self.cluster.binary), "cluster", "health", "--json", "-b", f"{node.host}:{KAFKA_PORT}"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=4 * TIMEOUT_SECONDS)
         assert done.stdout, done.stderr
@@ -71,7 +71,7 @@ class Operator:
         report = json.loads(done.stdout)
         return [*report["troubles"], *report["warnings"]]
 
-    def get(self, node: Node, path: str) -> str | None:
+    def get(self, node: LimitedNode, path: str) -> str | None:
         connection = http.client.HTTPConnection(node.host, HTTP_PORT, timeout=TIMEOUT_SECONDS, source_address=(OPERATOR_HOST, 0))
         try:
             connection.request("GET", path)

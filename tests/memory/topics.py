@@ -3,11 +3,11 @@
 import functools
 from dataclasses import dataclass
 
-import kafka_wire
-from connection import Connection
-from kafka_encoding import batch
-from mix import EVENT_PARTITIONS, LARGE_BATCH_BYTES, LARGE_PARTITIONS, Mix
-from nodes import KAFKA_PORT, Cluster, Node
+from tests.harness.kafka_encoding import batch
+from tests.harness.limited import KAFKA_PORT, LimitedCluster, LimitedNode
+from tests.memory import kafka_wire
+from tests.memory.connection import Connection
+from tests.memory.mix import EVENT_PARTITIONS, LARGE_BATCH_BYTES, LARGE_PARTITIONS, Mix
 
 # For idempotent producers, and the offsets of groups.
 EVENTS = "events"
@@ -27,7 +27,7 @@ SETUP_SECONDS = 120
 class Target:
     """A node, with the partitions that it led before the load, by topic."""
 
-    node: Node
+    node: LimitedNode
     partitions: dict[str, list[int]]
 
 
@@ -36,7 +36,7 @@ def large_batch() -> bytes:
     return batch([bytes(LARGE_BATCH_BYTES)])
 
 
-async def prepare(mix: Mix, cluster: Cluster) -> list[Target]:
+async def prepare(mix: Mix, cluster: LimitedCluster) -> list[Target]:
     partition_counts = {
         EVENTS: EVENT_PARTITIONS * mix.node_count,
         LARGE: LARGE_PARTITIONS * mix.node_count,
@@ -64,11 +64,11 @@ async def prepare(mix: Mix, cluster: Cluster) -> list[Target]:
     return targets
 
 
-async def led_by(node: Node, topic: str, connection: Connection) -> list[int]:
+async def led_by(node: LimitedNode, topic: str, connection: Connection) -> list[int]:
     return [partition.number for partition in await kafka_wire.describe(connection, topic) if partition.leader == node.id]
 
 
-async def count_elections(cluster: Cluster) -> int:
+async def count_elections(cluster: LimitedCluster) -> int:
     """Returns a number that grows with each election in the topics that hold the clients' state."""
     count = 0
     with Connection() as connection:

@@ -6,17 +6,14 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-import clients
-import http_wire
-import kafka_wire
-import topics
-from bystander import Bystander
-from connection import Connection
-from mix import OVERLOAD_START_SECONDS, Mix
-from nodes import HTTP_PORT, KAFKA_PORT, Cluster
-from operator_checks import Operator
-from tally import TIMEOUT_SECONDS, Rejected, Tally
-from usage import Usage, measured
+from tests.harness.limited import HTTP_PORT, KAFKA_PORT, LimitedCluster
+from tests.memory import clients, http_wire, kafka_wire, topics
+from tests.memory.bystander import Bystander
+from tests.memory.connection import Connection
+from tests.memory.mix import OVERLOAD_START_SECONDS, Mix
+from tests.memory.operator_checks import Operator
+from tests.memory.tally import TIMEOUT_SECONDS, Rejected, Tally
+from tests.memory.usage import Usage, measured
 
 MIN_LOAD_SECONDS = OVERLOAD_START_SECONDS + 4
 # A node closes the connection of a consumer that has read nothing for 30 s.
@@ -34,13 +31,13 @@ class Outcome:
     had_elections: bool
 
 
-async def run(mix: Mix, cluster: Cluster) -> Outcome:
+async def run(mix: Mix, cluster: LimitedCluster) -> Outcome:
     targets = await topics.prepare(mix, cluster)
     elections_before = await topics.count_elections(cluster)
     tally = Tally()
     operator = Operator(cluster)
 
-    with measured(cluster.nodes) as usage, contextlib.closing(Bystander(cluster.bootstrap(), tally)) as bystander:
+    with measured(cluster.nodes) as usage, contextlib.closing(Bystander(cluster.address, tally)) as bystander:
         await asyncio.wait_for(bystander.catch_up(), topics.SETUP_SECONDS)
 
         bystanding = asyncio.create_task(bystander.run())
@@ -148,5 +145,5 @@ async def cancel(*tasks: asyncio.Task[None]) -> None:
             raise result
 
 
-def ended_node_ids(cluster: Cluster) -> list[int]:
+def ended_node_ids(cluster: LimitedCluster) -> list[int]:
     return [node.id for node in cluster.nodes if node.has_ended()]

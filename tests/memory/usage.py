@@ -14,10 +14,18 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from nodes import PEER_PORT, Node
-from sockets import charged_sockets
+from tests.harness.limited import PEER_PORT, LimitedNode
+from tests.memory.sockets import charged_sockets
 
 SAMPLE_SECONDS = 0.1
+
+
+class SampledNode(NamedTuple):
+    """What the sampling process has to know about a node."""
+
+    host: str
+    pid: int
+    group: Path
 
 
 class Sample(NamedTuple):
@@ -45,11 +53,12 @@ class Usage:
 
 
 @contextlib.contextmanager
-def measured(nodes: list[Node]) -> Iterator[Usage]:
+def measured(nodes: list[LimitedNode]) -> Iterator[Usage]:
     """The samples are there after the block. A process of its own takes them, so that busy clients do not delay it."""
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
-    sampler = context.Process(target=sample_until_asked, args=[nodes, theirs], daemon=True)
+    sampled = [SampledNode(node.host, node.pid, node.group) for node in nodes]
+    sampler = context.Process(target=sample_until_asked, args=[sampled, theirs], daemon=True)
     sampler.start()
     theirs.close()
 
@@ -63,11 +72,11 @@ def measured(nodes: list[Node]) -> Iterator[Usage]:
         sampler.join()
 
 
-def sample_until_asked(nodes: list[Node], parent: Connection) -> None:
+def sample_until_asked(nodes: list[SampledNode], parent: Connection) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # A peak is short, and happens when the host is busy.
     os.nice(-10)
-    owners: dict[int, Node | None] = {}
+    owners: dict[int, SampledNode | None] = {}
     parent.send(take_sample(nodes, owners))
 
     samples = []
@@ -76,7 +85,7 @@ def sample_until_asked(nodes: list[Node], parent: Connection) -> None:
     parent.send(samples)
 
 
-def take_sample(nodes: list[Node], owners: dict[int, Node | None]) -> Sample:
+def take_sample(nodes: list[SampledNode], owners: dict[int, SampledNode | None]) -> Sample:
     now = time.monotonic()
     is_version_2 = (nodes[0].group / "memory.max").exists()
     if is_version_2:
@@ -87,25 +96,25 @@ def take_sample(nodes: list[Node], owners: dict[int, Node | None]) -> Sample:
     return max(samples, key=lambda sample: sample.used_bytes)
 
 
-def sample_of_version_2(now: float, node: Node) -> Sample:
+def sample_of_version_2(now: float, node: SampledNode) -> Sample:
     stat = read_stat(node)
     kernel_bytes = stat["kernel"] - stat["slab_reclaimable"]
     return Sample(now, stat["anon"] + stat["shmem"] + kernel_bytes + stat["sock"], stat["sock"])
 
 
-def sample_of_version_1(now: float, node: Node, socket_bytes: int) -> Sample:
+def sample_of_version_1(now: float, node: SampledNode, socket_bytes: int) -> Sample:
     """Version 1 does not say how much of the kernel's memory is reclaimable, so all of it counts."""
     stat = read_stat(node)
     kernel_bytes = int((node.group / "memory.kmem.usage_in_bytes").read_text())
     return Sample(now, stat["rss"] + stat["shmem"] + kernel_bytes + socket_bytes, socket_bytes)
 
 
-def read_stat(node: Node) -> dict[str, int]:
+def read_stat(node: SampledNode) -> dict[str, int]:
     lines = (node.group / "memory.stat").read_text().splitlines()
     return {name: int(value) for name, value in map(str.split, lines)}
 
 
-def socket_bytes_by_host(nodes: list[Node], owners: dict[int, Node | None]) -> Counter[str]:
+def socket_bytes_by_host(nodes: list[SampledNode], owners: dict[int, SampledNode | None]) -> Counter[str]:
     """A connection to a peer need not start at the node's own address. `owners` remembers the nodes of those by their inode."""
     sockets = list(charged_sockets())
     new_inodes = {socket.inode for socket in sockets if socket.remote_port == PEER_PORT} - owners.keys()
@@ -121,7 +130,7 @@ def socket_bytes_by_host(nodes: list[Node], owners: dict[int, Node | None]) -> C
     return totals
 
 
-def socket_inodes(node: Node) -> Iterator[int]:
+def socket_inodes(node: SampledNode) -> Iterator[int]:
     for descriptor in Path(f"/proc/{node.pid}/fd").glob("*"):
         with contextlib.suppress(OSError):
             target = os.readlink(descriptor)

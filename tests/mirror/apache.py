@@ -3,8 +3,10 @@
 import os
 from pathlib import Path
 
-from launcher import free_port
-from support import INSTALLED, JAVA, Pipeline, Process
+from tests.harness.pipeline import INSTALLED, Pipeline
+from tests.harness.ports import free_port
+from tests.harness.process import Process
+from tests.harness.programs import JAVA
 
 CLUSTER_ID = "Hh1ghwaterRehearsalAAA"
 
@@ -65,7 +67,7 @@ class Kafka:
     def admin(self, *arguments: object, text: str | None = None) -> str:
         """Runs a command of Highwater against Kafka."""
         environment = {name: value for name, value in os.environ.items() if name != "HIGHWATER_TLS"}
-        return self.run.call(os.environ["HIGHWATER"], *arguments, "-b", self.inside, env=environment, input=text)
+        return self.run.call(self.run.binary, *arguments, "-b", self.inside, env=environment, input=text)
 
     def dump_metadata(self) -> str:
         tool = "kafka.tools.DumpLogSegments" if self.release == "3.9" else "org.apache.kafka.tools.DumpLogSegments"

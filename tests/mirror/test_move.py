@@ -1,19 +1,23 @@
-"""Moves a shop from Apache Kafka to Highwater while its clients run: driver.py 4.4|3.9...
+"""Moves a shop from Apache Kafka to Highwater while its clients run.
 
 From Kafka 4.4, each side has three nodes, and one of each is killed. From Kafka 3.9, each side has one.
 """
 
 import collections
+import contextlib
 import json
 import os
 import subprocess
-import sys
-import tempfile
 from pathlib import Path
 from typing import Any
 
-from apache import Kafka
-from support import INSTALLED, JAVA, Failure, Pipeline, check, check_equal, pipeline, say
+import pytest
+
+from tests.harness.check import Failure, check, check_equal
+from tests.harness.node import create_certificates
+from tests.harness.pipeline import INSTALLED, Pipeline, say
+from tests.harness.programs import JAVA
+from tests.mirror.apache import Kafka
 
 PASSWORD = "a password that only Kafka was told"
 # The log of the clicks starts here, inside a batch.
@@ -111,7 +115,7 @@ class Rehearsal:
     def create_mirror(self) -> None:
         create = ["mirror", "create", "old", "--source", self.kafka.address, "--topics", "shop.*", "--groups", "shop.*", *self.login]
         self.kafka.admin("acl", "allow", "mirror", "describe,describe-configs", "cluster", "topic:*")
-        command = [os.environ["HIGHWATER"], *create, "--dry-run", "-b", self.run.address]
+        command = [self.run.binary, *create, "--dry-run", "-b", self.run.address]
         blocked = subprocess.run([str(word) for word in command], capture_output=True, text=True, cwd=self.run.folder, timeout=300)
         for text in "READ on topic shop.orders", "DESCRIBE on group shop-classic", "user shop has no password":
             check(blocked.returncode == 4 and text in blocked.stdout + blocked.stderr, f"the dry run does not say {text!r}: {blocked}")
@@ -235,37 +239,36 @@ def contents(lines: str) -> dict[int, list[Any]]:
     return partitions
 
 
-def rehearse(release: str, tls: Path) -> None:
+@pytest.mark.parametrize(
+    "release",
+    [
+        pytest.param("4.4", marks=[pytest.mark.long, pytest.mark.installs("tests/mirror/install", "4.4")]),
+        pytest.param("3.9", marks=[pytest.mark.short, pytest.mark.installs("tests/mirror/install", "3.9")]),
+    ],
+)
+def test_a_shop_moves_from_kafka(release: str, binary: str, folder: Path, cleanup: contextlib.ExitStack) -> None:
+    create_certificates(binary, folder / "tls", "--nodes", "127.0.0.1")
+    tls = folder / "tls/127.0.0.1"
+    # It secures the nodes, and makes the commands those of an administrator.
+    os.environ["HIGHWATER_TLS"] = str(tls)
     settings = "mirror.allow=127.0.0.1:*", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"
-    with pipeline(f"mirror-{release}", *settings, nodes=3 if release == "4.4" else 1) as run:
-        rehearsal = Rehearsal(run, release, tls)
-        rehearsal.set_up_kafka()
-        rehearsal.start_clients(rehearsal.kafka.address)
-        rehearsal.wait_for_gaps()
-        say(f"the shop runs on Kafka {release}")
+    run = Pipeline(binary, folder, cleanup, *settings, nodes=3 if release == "4.4" else 1)
 
-        rehearsal.create_mirror()
-        rehearsal.wait_for_progress()
-        if run.cluster:
-            rehearsal.kill_nodes()
-        rehearsal.promote()
-        for broker in rehearsal.kafka.brokers.values():
-            broker.kill()
-        say("promoted, and Kafka is off")
+    rehearsal = Rehearsal(run, release, tls)
+    rehearsal.set_up_kafka()
+    rehearsal.start_clients(rehearsal.kafka.address)
+    rehearsal.wait_for_gaps()
+    say(f"the shop runs on Kafka {release}")
 
-        rehearsal.start_clients(run.address)
-        rehearsal.check_results()
-        rehearsal.go_back()
+    rehearsal.create_mirror()
+    rehearsal.wait_for_progress()
+    if run.cluster:
+        rehearsal.kill_nodes()
+    rehearsal.promote()
+    for broker in rehearsal.kafka.brokers.values():
+        broker.kill()
+    say("promoted, and Kafka is off")
 
-
-def main(releases: list[str]) -> None:
-    with tempfile.TemporaryDirectory() as folder:
-        subprocess.run([os.environ["HIGHWATER"], "certificates", folder, "--nodes", "127.0.0.1"], check=True, capture_output=True)
-        # It secures the nodes, and makes the commands those of an administrator.
-        os.environ["HIGHWATER_TLS"] = f"{folder}/127.0.0.1"
-        for release in releases:
-            rehearse(release, Path(os.environ["HIGHWATER_TLS"]))
-
-
-if __name__ == "__main__":
-    main(sys.argv[1:])
+    rehearsal.start_clients(run.address)
+    rehearsal.check_results()
+    rehearsal.go_back()

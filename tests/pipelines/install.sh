@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Functions for the `run` script of a pipeline, which sources this file. They install pinned versions into target/pipelines/NAME,
-# and are quick when those are there.
+# Functions for the scripts of a pipeline, which source this file. They install pinned versions into
+# target/pipelines/NAME, and are quick when those are there.
 set -euo pipefail
 pipelines=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$pipelines/../.." && pwd)
@@ -29,11 +29,7 @@ create_venv() {
   "$2/bin/python3" -m pip install -q --disable-pip-version-check --no-deps --no-compile -r "$1"
 }
 
-install_duckdb() {
-  local folder
-  folder=$("$root/tests/archive/install")
-  PATH=$folder:$PATH
-}
+install_duckdb() { "$root/tests/archive/install" > /dev/null; }
 
 install_jars() { # name, pom.xml
   install_once "$1" "$(cat "$2")" copy_jars "$2"
@@ -72,14 +68,12 @@ unpack_debian() {
   rm -rf lists ./*.deb
 }
 
-# Builds the broker unless one is given, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
-drive() { # name of the Python environment, driver, arguments...
-  [ -z "${INSTALL_ONLY:-}" ] || exit 0
-  export HIGHWATER=${HIGHWATER:-${BINARY:-}}
-  if [ -z "$HIGHWATER" ]; then
+# Runs the test of a pipeline. Unless BINARY names the broker, it builds one as a user would, without the lints.
+drive() { # name of the pipeline, options of pytest...
+  if [ -z "${BINARY:-}" ]; then
     command -v cargo > /dev/null || { echo "cargo is missing, and has to build Highwater: install Rust with rustup" >&2; exit 1; }
     (cd "$root" && cargo build --locked)
-    HIGHWATER=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
+    export BINARY=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
   fi
-  PYTHONPATH=$pipelines:$root/tests/interop exec "$installed/$1/bin/python3" "${@:2}"
+  exec "$root/tests/pytest" "$pipelines/$1" "${@:2}"
 }

@@ -4,8 +4,9 @@ import getpass
 from typing import Any
 
 import pymysql
-from launcher import free_port
-from support import INSTALLED, Pipeline, debian_environment
+
+from tests.harness.pipeline import INSTALLED, Pipeline, debian_environment
+from tests.harness.ports import free_port
 
 
 class MariaDb:

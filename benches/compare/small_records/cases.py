@@ -1,9 +1,8 @@
 """The rates that are measured, and their goals."""
 
-from brokers import Broker
-from case import Case, Figures, relative
-
-from small_records.clients import CLOSED_LOOP, JAVA, RAW, Clients
+from benches.compare.brokers import Broker
+from benches.compare.case import Case, Figures, relative
+from benches.compare.small_records.clients import CLOSED_LOOP, JAVA, RAW, Clients
 
 PREFIX = "small records, "
 ROUNDS = 5

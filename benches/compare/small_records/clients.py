@@ -10,12 +10,11 @@ import threading
 import time
 from typing import NamedTuple
 
-import java_clients
-import threads
-from brokers import DATA, HERE, TICKS, TLS, Broker, cpu_seconds
-from case import Figures
-from jetstream import Nats
-from load import profiled, topic
+from benches.compare import java_clients, threads
+from benches.compare.brokers import DATA, HERE, TICKS, TLS, Broker, cpu_seconds
+from benches.compare.case import Figures
+from benches.compare.jetstream import Nats
+from benches.compare.load import profiled, topic
 
 PARTITIONS = 300
 PRODUCERS = 100

@@ -7,17 +7,14 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-import java_clients
-import jetstream
-import threads
-from brokers import Before, Broker, Highwater, Kafka
-from case import Case
-from jetstream import FlushedNats, Nats
-from rounds import WARM_COMPILER_SHARE, Options, Rounds
-
-from small_records import clients
-from small_records.cases import FIGURES, WITH_NATS
-from small_records.clients import CLOSED_LOOP, JAVA, RAW, Clients
+from benches.compare import java_clients, jetstream, threads
+from benches.compare.brokers import Before, Broker, Highwater, Kafka
+from benches.compare.case import Case
+from benches.compare.jetstream import FlushedNats, Nats
+from benches.compare.rounds import WARM_COMPILER_SHARE, Options, Rounds
+from benches.compare.small_records import clients
+from benches.compare.small_records.cases import FIGURES, WITH_NATS
+from benches.compare.small_records.clients import CLOSED_LOOP, JAVA, RAW, Clients
 
 # The rates of one pass of a warm-up. A JVM compiles other paths for a busy broker than for one whose fetches wait.
 WARM_UP_RATES = {RAW: (CLOSED_LOOP, CLOSED_LOOP, 500), JAVA: (500, 1000)}

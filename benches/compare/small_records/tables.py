@@ -2,12 +2,10 @@
 
 import subprocess
 
-import jetstream
-import report
-from case import Row, medians
-from rounds import Rounds
-
-from small_records.cases import ACK_P50, ACK_P99, ARRIVAL_P50, ARRIVAL_P99, BUSY, CLIENTS, CORES, CPU_US, HIGHEST, PREFIX, QUIET, RATE
+from benches.compare import jetstream, report
+from benches.compare.case import Row, medians
+from benches.compare.rounds import Rounds
+from benches.compare.small_records.cases import ACK_P50, ACK_P99, ARRIVAL_P50, ARRIVAL_P99, BUSY, CLIENTS, CORES, CPU_US, HIGHEST, PREFIX, QUIET, RATE
 
 SERVERS = {name: report.HEADINGS[name][0] for name in ("highwater", "before", "kafka")}
 SERVERS |= {jetstream.Nats.name: "NATS JetStream", jetstream.FlushedNats.name: "NATS, `sync_interval: always`"}

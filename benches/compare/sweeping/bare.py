@@ -11,10 +11,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import volume
-from delay import PAGE_BYTES
-
-from sweeping.draw import Draw
+from benches.compare import volume
+from benches.compare.delay import PAGE_BYTES
+from benches.compare.sweeping.draw import Draw
 
 FLUSHES = 3
 # As many as a volume serves at a time.

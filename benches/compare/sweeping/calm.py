@@ -5,11 +5,11 @@ import dataclasses
 import time
 from contextlib import AbstractContextManager
 
-from sweeping import client, processor
-from sweeping.client import Client
-from sweeping.cluster import TOPIC, Cluster
-from sweeping.processes import run
-from sweeping.verdict import Verdict, judge
+from benches.compare.sweeping import client, processor
+from benches.compare.sweeping.client import Client
+from benches.compare.sweeping.cluster import TOPIC, Cluster
+from benches.compare.sweeping.processes import run
+from benches.compare.sweeping.verdict import Verdict, judge
 
 LOAD_SHARE = 1 / 3
 SECONDS = 6

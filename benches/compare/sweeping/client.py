@@ -11,11 +11,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from day_process import LIBRARY
-
-from sweeping import client_log, client_settings, install
-from sweeping.cluster import TOPIC, Cluster
-from sweeping.processes import Process, read_line, started
+from benches.compare.day_process import LIBRARY
+from benches.compare.sweeping import client_log, client_settings, install
+from benches.compare.sweeping.cluster import TOPIC, Cluster
+from benches.compare.sweeping.processes import Process, read_line, started
 
 TRANSACTION_S = 0.2
 # A load pauses while the records of this time are unanswered. Otherwise they could expire in a client that is the limit itself.

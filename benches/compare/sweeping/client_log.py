@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from sweeping.draw import Draw
+from benches.compare.sweeping.draw import Draw
 
 # The first pattern that a line has names its error. Both clients write FAILED for an error that reaches them.
 PATTERNS = {

@@ -1,6 +1,6 @@
 """The settings of both client libraries. Timeouts and retries keep their defaults."""
 
-from sweeping.cluster import MAX_MESSAGE_BYTES, Cluster
+from benches.compare.sweeping.cluster import MAX_MESSAGE_BYTES, Cluster
 
 Settings = dict[str, object]
 

@@ -12,12 +12,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-import volume
-from launcher import Node
-
-from sweeping import hosts
-from sweeping.draw import Draw
-from sweeping.processes import TIMEOUT_S, run
+from benches.compare import volume
+from benches.compare.sweeping import hosts
+from benches.compare.sweeping.draw import Draw
+from benches.compare.sweeping.processes import TIMEOUT_S, run
+from tests.harness.node import Node
 
 TOPIC = "load"
 KAFKA_PORT = 9092

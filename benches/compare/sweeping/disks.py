@@ -6,10 +6,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import volume
-from slow_disk import synced_bytes
-
-from sweeping.processes import TIMEOUT_S, run
+from benches.compare import volume
+from benches.compare.slow_disk import synced_bytes
+from benches.compare.sweeping.processes import TIMEOUT_S, run
 
 # An idle node still writes a few blocks.
 IDLE_BYTES = 128 * 1024

@@ -4,7 +4,7 @@ import math
 import random
 from dataclasses import dataclass
 
-from volume import Limits
+from benches.compare.volume import Limits
 
 # Each end of a range is drawn this often, because faults gather there.
 END_CHANCE = 0.05

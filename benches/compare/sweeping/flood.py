@@ -5,14 +5,13 @@ import statistics
 import time
 from typing import NamedTuple
 
-import backlog
-from brokers import cpu_seconds
-
-from sweeping import bare, disks, hosts, processor
-from sweeping.client import Client
-from sweeping.cluster import Cluster
-from sweeping.draw import Draw
-from sweeping.verdict import Verdict, judge
+from benches.compare import backlog
+from benches.compare.brokers import cpu_seconds
+from benches.compare.sweeping import bare, disks, hosts, processor
+from benches.compare.sweeping.client import Client
+from benches.compare.sweeping.cluster import Cluster
+from benches.compare.sweeping.draw import Draw
+from benches.compare.sweeping.verdict import Verdict, judge
 
 LOOP_SHARE = 0.7
 JOURNAL_SHARE = 0.35

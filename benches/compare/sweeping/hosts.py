@@ -6,11 +6,10 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from network import CLONE_NEWNET
-
-from sweeping import install
-from sweeping.draw import Draw
-from sweeping.processes import read_line, run, started
+from benches.compare.network import CLONE_NEWNET
+from benches.compare.sweeping import install
+from benches.compare.sweeping.draw import Draw
+from benches.compare.sweeping.processes import read_line, run, started
 
 CLONE_NEWNS = 0x20000
 NAMESPACES = Path("/run/netns")

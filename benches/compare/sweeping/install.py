@@ -4,11 +4,9 @@ import fcntl
 import shutil
 from pathlib import Path
 
-import day_process
-import volume
-from brokers import DATA, HERE, ROOT, TARGET, Kafka
-
-from sweeping.processes import run
+from benches.compare import day_process, volume
+from benches.compare.brokers import DATA, HERE, ROOT, TARGET, Kafka
+from benches.compare.sweeping.processes import run
 
 SOURCES = Path(__file__).resolve().parent
 FOLDER = DATA / "sweep"

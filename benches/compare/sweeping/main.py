@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Draws clusters and loads from seeds, runs each with real processes, and checks the laws of docs/internals/sweep.md.
 
 Needs root. The exit status is 1 if a draw breaks a law or does not finish.
@@ -16,13 +15,13 @@ import time
 import traceback
 from pathlib import Path
 
-from sweeping import hosts, install, trial
-from sweeping.draw import Draw, from_seed
-from sweeping.verdict import Outcome, Verdict
+from benches.compare.sweeping import hosts, install, trial
+from benches.compare.sweeping.draw import Draw, from_seed
+from benches.compare.sweeping.verdict import Outcome, Verdict
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser("sweep", description=__doc__)
     parser.add_argument("binary", nargs="?", type=Path, help="an optimized build of highwater")
     parser.add_argument("--seed", type=int, default=1, help="begin with this seed; each further draw has the next one (default: 1)")
     parser.add_argument("--draws", type=int, default=1, help="run this many draws (default: 1)")

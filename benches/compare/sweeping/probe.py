@@ -5,8 +5,8 @@ import ssl
 import struct
 import time
 
-from sweeping import hosts
-from sweeping.cluster import KAFKA_PORT, TOPIC, Cluster
+from benches.compare.sweeping import hosts
+from benches.compare.sweeping.cluster import KAFKA_PORT, TOPIC, Cluster
 
 PRODUCE_KEY = 0
 PRODUCE_VERSION = 3

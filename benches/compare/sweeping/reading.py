@@ -4,12 +4,11 @@ import math
 from pathlib import Path
 from typing import NamedTuple
 
-import backlog
-
-from sweeping import bare, disks
-from sweeping.client import Client
-from sweeping.cluster import Cluster
-from sweeping.verdict import Verdict, judge
+from benches.compare import backlog
+from benches.compare.sweeping import bare, disks
+from benches.compare.sweeping.client import Client
+from benches.compare.sweeping.cluster import Cluster
+from benches.compare.sweeping.verdict import Verdict, judge
 
 CAT_SHARE = 0.5
 # The reader gets as many bytes as `cat` reads in this time. A fixed time for the reader could end within its first fetch.

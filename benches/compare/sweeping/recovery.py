@@ -8,11 +8,11 @@ import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from sweeping import probe, processor
-from sweeping.client import Client
-from sweeping.cluster import Cluster
-from sweeping.draw import Draw
-from sweeping.verdict import Outcome, Verdict, judge
+from benches.compare.sweeping import probe, processor
+from benches.compare.sweeping.client import Client
+from benches.compare.sweeping.cluster import Cluster
+from benches.compare.sweeping.draw import Draw
+from benches.compare.sweeping.verdict import Outcome, Verdict, judge
 
 BASE_S = 1
 STEPS = 20

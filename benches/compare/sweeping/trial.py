@@ -5,12 +5,12 @@ import datetime
 from collections.abc import Iterator
 from pathlib import Path
 
-from sweeping import bare, calm, client, disks, flood, hosts, reading, recovery
-from sweeping.client import Client
-from sweeping.cluster import Cluster, running
-from sweeping.draw import Draw
-from sweeping.processes import run
-from sweeping.verdict import Outcome, Verdict
+from benches.compare.sweeping import bare, calm, client, disks, flood, hosts, reading, recovery
+from benches.compare.sweeping.client import Client
+from benches.compare.sweeping.cluster import Cluster, running
+from benches.compare.sweeping.draw import Draw
+from benches.compare.sweeping.processes import run
+from benches.compare.sweeping.verdict import Outcome, Verdict
 
 LAWS = ["calm", "recovery", "use"]
 WARM_UP_TOPIC = "warm-up"

@@ -1,14 +1,19 @@
-#!/usr/bin/env python
 """A table in Iceberg's own REST catalog: two archivers, a restart of the catalog, a new column, merges, and a rollback."""
 
 import os
 
+import pytest
 from pyiceberg.catalog.rest import RestCatalog
-from readers import S3_PROPERTIES, archived, check_each_once, produce, start_archiver
-from servers import CATALOG_URL, start_catalog, start_minio
-from support import check, pipeline
 
-with pipeline("archive-catalog") as run:
+from tests.archive.readers import S3_PROPERTIES, archived, check_each_once, produce, start_archiver
+from tests.archive.servers import CATALOG_URL, start_catalog, start_minio
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline
+
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/catalog/install")]
+
+
+def test_a_table_in_a_rest_catalog(run: Pipeline) -> None:
     start_minio(run)
     server = start_catalog(run)
     catalog = RestCatalog("lake", uri=CATALOG_URL, **S3_PROPERTIES)

@@ -1,12 +1,17 @@
-#!/usr/bin/env python
 """Apache Kafka as the source: new partitions, the group's lag, deleted records, a new topic, transactions, and compaction."""
 
 import json
 import os
 import subprocess
 
-from readers import archived, check_each_once, load, produce, start_archiver
-from support import JAVA, ROOT, Pipeline, check, check_equal, pipeline, say
+import pytest
+
+from tests.archive.readers import archived, check_each_once, load, produce, start_archiver
+from tests.harness.check import check, check_equal
+from tests.harness.pipeline import Pipeline, say
+from tests.harness.programs import JAVA, ROOT
+
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/kafka/install")]
 
 KAFKA = ROOT / "benches/compare/kafka/kafka"
 SETTINGS = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.cleaner.backoff.ms=100"]
@@ -34,7 +39,7 @@ class Transactions:
 def change_topic(run: Pipeline, partitions: int, action: str, topic: str, *flags: object) -> None:
     """Kafka's controller answers before the broker has the change, so this waits for that number of partitions."""
     run.highwater("topic", action, topic, *flags)
-    command = [os.environ["HIGHWATER"], "topic", "offsets", topic, "--json", "-b", run.address]
+    command = [run.binary, "topic", "offsets", topic, "--json", "-b", run.address]
     run.wait_for(f"{action} {topic}", lambda: subprocess.run(command, capture_output=True).stdout.count(b"\n") == partitions)
 
 
@@ -73,7 +78,7 @@ def changes_of_the_topic(run: Pipeline) -> None:
     wait_for_no_lag(run, "orders", 5)
     archiver.stop()
 
-    command = [os.environ["HIGHWATER"], "archive", *arguments("orders"), "-b", run.address, "--exit"]
+    command = [run.binary, "archive", *arguments("orders"), "-b", run.address, "--exit"]
     produce(run, "orders", range(-100, 0))
     run.highwater("topic", "trim", "orders", "--offset", "end", "--yes")
     run.check_rejected("records were deleted before they were archived", *command)
@@ -150,7 +155,7 @@ def with_compaction(run: Pipeline, transactions: Transactions) -> None:
     check_each_once(load(run.folder / "stock"), range(130))
 
 
-with pipeline("archive-kafka") as run:
+def test_apache_kafka_as_the_source(run: Pipeline) -> None:
     # Only the jars are shared, so that a Kafka of another test keeps its data.
     (run.folder / "kafka").mkdir()
     (run.folder / "kafka/libs").symlink_to(ROOT / "target/kafka/libs")

@@ -1,20 +1,26 @@
-#!/usr/bin/env python
 """Two archivers of one table are killed 100 times, while they commit, merge and overtake each other. Each record is there once."""
 
-import os
 import random
 import time
 
-from readers import check_each_once, commits, load, produce, start_archiver
-from support import check, pipeline, say
+import pytest
+
+from tests.archive.readers import check_each_once, commits, load, produce, start_archiver
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root]
 
 KILLS, RECORDS = 100, 200
 
-seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
-say(f"SEED={seed}")
-chance = random.Random(seed)
 
-with pipeline("archive-kills") as run:
+def test_each_record_is_there_once_after_kills(run: Pipeline, pytestconfig: pytest.Config) -> None:
+    seed = pytestconfig.option.seed
+    if seed is None:
+        seed = random.randrange(1 << 32)
+    say(f"seed {seed}")
+    chance = random.Random(seed)
+
     run.highwater("topic", "create", "orders", "-p", 4)
     arguments = ["orders", "--to", "lake", "--column", "id:long"]
     archivers = [start_archiver(run, name, *arguments, "--every", "20ms", "--commit-size", "1k") for name in ("one", "two")]

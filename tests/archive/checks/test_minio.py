@@ -1,13 +1,17 @@
-#!/usr/bin/env python
 """A table in MinIO: the archiver waits while the server is down, and names a wrong secret."""
 
 import os
 
-from readers import archived, check_each_once, load, produce, start_archiver
-from servers import start_minio
-from support import pipeline
+import pytest
 
-with pipeline("archive-minio") as run:
+from tests.archive.readers import archived, check_each_once, load, produce, start_archiver
+from tests.archive.servers import start_minio
+from tests.harness.pipeline import Pipeline
+
+pytestmark = [pytest.mark.short, pytest.mark.root]
+
+
+def test_a_table_in_minio(run: Pipeline) -> None:
     minio = start_minio(run)
     run.highwater("topic", "create", "orders", "-p", 3)
     arguments = ["orders", "--to", "s3://lake/orders", "--column", "id:long"]
@@ -24,4 +28,4 @@ with pipeline("archive-minio") as run:
     check_each_once(load("s3://lake/orders"), range(2000))
 
     os.environ["AWS_SECRET_ACCESS_KEY"] = "wrong-secret"
-    run.check_rejected("the secret key is wrong", os.environ["HIGHWATER"], "archive", *arguments, "-b", run.address)
+    run.check_rejected("the secret key is wrong", run.binary, "archive", *arguments, "-b", run.address)

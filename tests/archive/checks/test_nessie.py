@@ -1,9 +1,14 @@
-#!/usr/bin/env python
 """A table in Nessie, by a URL with a branch: it is created, continued with a new column, and queried."""
 
-from readers import produce
-from servers import KEY, REGION, S3_ENDPOINT, SECRET, is_listening, start_minio
-from support import INSTALLED, check, pipeline, say
+import pytest
+
+from tests.archive.readers import produce
+from tests.archive.servers import KEY, REGION, S3_ENDPOINT, SECRET, start_minio
+from tests.harness.check import check
+from tests.harness.pipeline import INSTALLED, Pipeline, say
+from tests.harness.ports import is_listening
+
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/nessie/install")]
 
 S3 = "nessie.catalog.service.s3.default-options"
 SETTINGS = {
@@ -19,7 +24,8 @@ SETTINGS = {
     "keys.secret": SECRET,
 }
 
-with pipeline("archive-nessie") as run:
+
+def test_a_table_in_nessie(run: Pipeline) -> None:
     start_minio(run)
     java = ["java", "-XX:TieredStopAtLevel=1", "-Xmx1g"]
     run.start("nessie", *java, *(f"-D{name}={value}" for name, value in SETTINGS.items()), "-jar", *INSTALLED.glob("nessie/*-runner.jar"))

@@ -1,13 +1,18 @@
-#!/usr/bin/env python
 """Another engine deletes rows, sets a tag and expires snapshots. The archiver goes on, merges, and deletes only its garbage."""
 
+import pytest
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.io.pyarrow import PyArrowFileIO
-from readers import S3_PROPERTIES, check_each_once, produce
-from servers import CATALOG_URL, start_catalog, start_minio
-from support import check, pipeline, say
 
-with pipeline("archive-other-engines") as run:
+from tests.archive.readers import S3_PROPERTIES, check_each_once, produce
+from tests.archive.servers import CATALOG_URL, start_catalog, start_minio
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/catalog/install")]
+
+
+def test_the_archiver_goes_on_after_another_engine(run: Pipeline) -> None:
     start_minio(run)
     start_catalog(run)
     catalog = RestCatalog("lake", uri=CATALOG_URL, **S3_PROPERTIES)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python
 """An archiver stays within 512 MiB with 1,000 partitions, timestamps of three years, and more records than that."""
 
 import base64
@@ -6,13 +5,19 @@ import os
 import random
 import time
 
-from readers import DAY_MS, check_each_once, load, start_archiver
-from support import check, pipeline, say
+import pytest
+
+from tests.archive.readers import DAY_MS, check_each_once, load, start_archiver
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root]
 
 RECORDS, VALUE_BYTES, DAYS = 150_000, 4000, 1100
 chance = random.Random(1)
 
-with pipeline("archive-partitions") as run:
+
+def test_many_partitions_fit_into_memory(run: Pipeline) -> None:
     # Retention goes by the timestamps, and would delete old records.
     run.highwater("topic", "create", "orders", "-p", 1000, "-c", "retention.ms=-1")
     now = int(time.time() * 1000)

@@ -1,12 +1,16 @@
-#!/usr/bin/env python
 """Each change of a schema reads correctly in both readers, whether it comes within one commit or between two."""
 
 import json
 from decimal import Decimal
 from typing import Any
 
-from readers import duckdb_rows, load
-from support import check_equal, pipeline, say
+import pytest
+
+from tests.archive.readers import duckdb_rows, load
+from tests.harness.check import check_equal
+from tests.harness.pipeline import Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root]
 
 
 def decimal(precision: int) -> dict[str, Any]:
@@ -39,7 +43,7 @@ def comparable(row: dict[str, Any]) -> dict[str, Any]:
     return fields | {"price": Decimal(row["price"]), "buyer": buyer, "fits": not row.get("kafka_error")}
 
 
-with pipeline("archive-schemas") as run:
+def test_both_readers_follow_each_change(run: Pipeline) -> None:
     run.highwater("topic", "create", "orders")
     run.highwater("schema", "config", "--compatibility", "none")
     fields, value, expected = FIELDS, VALUE, {}

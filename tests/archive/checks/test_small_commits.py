@@ -1,20 +1,24 @@
-#!/usr/bin/env python
 """After 1,000 small commits, a table has at most 50 data files a day and 100 manifests."""
 
-import os
 import subprocess
 from collections import Counter
 
-from readers import check_each_once, commits, load, start_archiver
-from support import check, pipeline, say
+import pytest
+
+from tests.archive.readers import check_each_once, commits, load, start_archiver
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root]
 
 COMMITS = 1000
 
-with pipeline("archive-small-commits") as run:
+
+def test_small_commits_leave_few_files(run: Pipeline) -> None:
     run.highwater("topic", "create", "orders")
     # Each record is a batch, and with this size each batch is a commit.
     records = "".join(f'{{"id": {number}}}\n' for number in range(COMMITS))
-    command = [os.environ["HIGHWATER"], "produce", "orders", "-b", run.address, "-q", "-X", "batch.size=1"]
+    command = [run.binary, "produce", "orders", "-b", run.address, "-q", "-X", "batch.size=1"]
     subprocess.run(command, input=records, text=True, check=True)
     archiver = start_archiver(run, "archiver", "orders", "--to", "lake", "--column", "id:long", "--commit-size", 0, "--exit")
     run.wait_for("the archiver", lambda: archiver.process and archiver.process.poll() == 0, seconds=1800)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python
 """Spark reads a table with merged files and an added column, and the manual's MERGE keeps the newest record of each key."""
 
 import json
@@ -6,7 +5,13 @@ import os
 import random
 from typing import Any
 
-from support import INSTALLED, ROOT, Pipeline, check, check_equal, pipeline
+import pytest
+
+from tests.harness.check import check, check_equal
+from tests.harness.pipeline import INSTALLED, Pipeline, say
+from tests.harness.programs import ROOT
+
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/spark/install")]
 
 PARTITIONS, KEYS, RECORDS_PER_COMMIT = 3, 40, 30
 # More than the archiver leaves in a day before it merges them.
@@ -53,15 +58,15 @@ class Orders:
         return len(expected)
 
 
-with pipeline("spark") as started_run:
-    orders = Orders(started_run)
+def test_spark_reads_and_merges(run: Pipeline) -> None:
+    orders = Orders(run)
     for _ in range(COMMITS):
         orders.archive_more(has_column=False)
     orders.archive_more(has_column=True)
     orders.check_in_spark()
-    check(any('"replace"' in file.read_text() for file in started_run.folder.glob("lake/orders/metadata/*.json")), "no files were merged")
+    check(any('"replace"' in file.read_text() for file in run.folder.glob("lake/orders/metadata/*.json")), "no files were merged")
     # The second MERGE updates and deletes.
     for _ in range(3):
         orders.archive_more(has_column=True)
     count = orders.check_in_spark()
-print(f"spark: {count} records, each once; two MERGEs kept the newest record of each key")
+    say(f"{count} records, each once; two MERGEs kept the newest record of each key")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python
 """`highwater sql` gives exact answers, with and without a table, and wherever that is."""
 
 import json
@@ -6,13 +5,14 @@ import os
 import threading
 from typing import Any
 
-from readers import archived, produce, start_archiver
-from servers import CATALOG_URL, KEY, SECRET, start_catalog, start_minio
-from support import Pipeline, check, pipeline, say
+import pytest
 
+from tests.archive.readers import archived, produce, start_archiver
+from tests.archive.servers import CATALOG_URL, KEY, SECRET, start_catalog, start_minio
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline, say
 
-def expect(actual: object, expected: object) -> None:
-    check(actual == expected, f"got {actual!r}, expected {expected!r}")
+pytestmark = [pytest.mark.long, pytest.mark.root, pytest.mark.installs("tests/archive/catalog/install")]
 
 
 def rows(run: Pipeline, topic: str, query: str, *flags: object) -> list[dict[str, Any]]:
@@ -53,7 +53,7 @@ def while_records_arrive(run: Pipeline) -> None:
         is_over.set()
         producer.join()
     archiver.stop()
-    expect(counts(run, "live", "--archive", "live"), [sent[0]] * 2)
+    assert counts(run, "live", "--archive", "live") == [sent[0]] * 2
     say(f"20 queries are exact while {sent[0]} records arrive")
 
 
@@ -62,7 +62,7 @@ def across_a_commit(run: Pipeline, topic: str, *place: str) -> None:
     to = ["--to" if word == "--archive" else word for word in place]
     run.highwater("topic", "create", topic, "--partitions", 2)
     run.highwater("archive", topic, *to, "--column", "id:long", "--exit")
-    expect(counts(run, topic, *place), [0, 0])
+    assert counts(run, topic, *place) == [0, 0]
     produce(run, topic, range(10))
     run.highwater("archive", topic, *to, "--exit")
     produce(run, topic, range(10, 25))
@@ -71,13 +71,13 @@ def across_a_commit(run: Pipeline, topic: str, *place: str) -> None:
     check(KEY not in script and SECRET not in script, f"the script has a key: {script}")
     run.highwater("archive", topic, *to, "--exit")
     printed = run.call("duckdb", "-bail", "-list", input=f"{script} select count(*), count(distinct id) from {topic};")
-    expect(printed.splitlines()[-1], "25|25")
+    assert printed.splitlines()[-1] == "25|25"
 
     run.highwater("topic", "trim", topic, "-o", "end", "--yes")
     produce(run, topic, range(25, 30))
-    expect([counts(run, topic, *flags) for flags in (place, [], [*place, "--archive-only"])], [[30, 30], [5, 5], [25, 25]])
+    assert [counts(run, topic, *flags) for flags in (place, [], [*place, "--archive-only"])] == [[30, 30], [5, 5], [25, 25]]
     run.highwater("topic", "trim", topic, "-o", "end", "--yes")
-    run.check_rejected("--archive-only", os.environ["HIGHWATER"], "sql", topic, *place, "-b", run.address, "-c", "select 1")
+    run.check_rejected("--archive-only", run.binary, "sql", topic, *place, "-b", run.address, "-c", "select 1")
     say(f"{' '.join(place)}: a commit during a query changes nothing")
 
 
@@ -92,7 +92,7 @@ def after_a_rollback(run: Pipeline) -> None:
     older = max(metadata["snapshots"], key=lambda snapshot: snapshot["sequence-number"])["parent-snapshot-id"]
     metadata["current-snapshot-id"] = metadata["refs"]["main"]["snapshot-id"] = older
     (folder / f"v{version + 1}.metadata.json").write_text(json.dumps(metadata))
-    expect([counts(run, "rolled", "--archive", "rolled", *flags) for flags in ([], ["--archive-only"])], [[20, 20], [10, 10]])
+    assert [counts(run, "rolled", "--archive", "rolled", *flags) for flags in ([], ["--archive-only"])] == [[20, 20], [10, 10]]
 
 
 def newest_of_each_key(run: Pipeline) -> None:
@@ -107,14 +107,14 @@ def newest_of_each_key(run: Pipeline) -> None:
     send(run, "keyed", record("deleted elsewhere", 0, 6, None), record("back", 0, 5, 2), record(None, 0, 9, 9))
     for flags in [], ["--archive", "keyed"]:
         latest = {row["kafka_key"]: row["n"] for row in rows(run, "keyed", "from keyed_latest", *flags)}
-        expect(latest, {"late clock": 2, "moved": 2, "back": 2, "old": 1})
+        assert latest == {"late clock": 2, "moved": 2, "back": 2, "old": 1}
 
     # The topic is created again, so the newer record has the lower offset.
     run.highwater("topic", "delete", "keyed", "--yes")
     run.highwater("topic", "create", "keyed", "--partitions", 2, "-c", "retention.ms=-1")
     send(run, "keyed", record("old", 0, 9, 3))
     run.highwater("archive", "keyed", "--to", "keyed", "--if-replaced", "log-start", "--exit")
-    expect(rows(run, "keyed", "select n from keyed_latest where kafka_key = 'old'", "--archive", "keyed"), [{"n": 3}])
+    assert rows(run, "keyed", "select n from keyed_latest where kafka_key = 'old'", "--archive", "keyed") == [{"n": 3}]
 
 
 def names_stay_names(run: Pipeline) -> None:
@@ -126,14 +126,14 @@ def names_stay_names(run: Pipeline) -> None:
     send(run, "shop.events-1", {"key": "b", "value": value})
     for flags in [], ["--archive", place]:
         found = rows(run, "shop.events-1", 'from "shop.events-1_latest"', *flags)
-        expect([{name: row.get(name) for name in value} for row in found], [value] * 2)
+        assert [{name: row.get(name) for name in value} for row in found] == [value] * 2
 
 
 def odd_values_are_found(run: Pipeline) -> None:
     run.highwater("topic", "create", "odd")
     send(run, "odd", *({"value": {"d": d, "day": "0000-01-01"}} for d in (1.5, "NaN", 2.5)))
     query = "select count(*) filter (d = 'NaN') n, count(kafka_error) errors from odd where d > 100"
-    expect(rows(run, "odd", query, "--column", "d:double", "--column", "day:date"), [{"n": 1, "errors": 1}])
+    assert rows(run, "odd", query, "--column", "d:double", "--column", "day:date") == [{"n": 1, "errors": 1}]
 
 
 def with_changing_schemas(run: Pipeline) -> None:
@@ -150,7 +150,7 @@ def with_changing_schemas(run: Pipeline) -> None:
     write("long", inner, {"id": 1 << 40, "to": {"city": "Rome", "zip": 7}})
     expected = [{"id": 1, "to": {"city": "Oslo", "zip": None}}, {"id": 1 << 40, "to": {"city": "Rome", "zip": 7}}]
     for flags in [], ["--archive", "typed"]:
-        expect(rows(run, "typed", 'select id, "to" from typed order by id', *flags), expected)
+        assert rows(run, "typed", 'select id, "to" from typed order by id', *flags) == expected
 
     # The table gets a column, and no snapshot with it.
     run.highwater("topic", "create", "wider")
@@ -159,17 +159,17 @@ def with_changing_schemas(run: Pipeline) -> None:
         run.highwater("archive", "wider", "--to", "wider", "--column", *columns, "--exit")
     send(run, "wider", {"value": {"id": 1 << 40, "n": 2}})
     found = rows(run, "wider", "select id, n from wider order by id", "--archive", "wider")
-    expect(found, [{"id": 1, "n": 1}, {"id": 1 << 40, "n": 2}])
+    assert found == [{"id": 1, "n": 1}, {"id": 1 << 40, "n": 2}]
 
 
-with pipeline("archive-sql") as run:
+def test_answers_are_exact(run: Pipeline) -> None:
     temporary = run.folder / "it's [a]=b*"
     temporary.mkdir()
     os.environ["TMPDIR"] = str(temporary)
     for case in after_a_rollback, newest_of_each_key, names_stay_names, odd_values_are_found, with_changing_schemas, while_records_arrive:
         case(run)
         say(case.__name__.replace("_", " "))
-    expect(list(temporary.iterdir()), [])
+    assert list(temporary.iterdir()) == []
 
     across_a_commit(run, "nearby", "--archive", "nearby")
     start_minio(run)

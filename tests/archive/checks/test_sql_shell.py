@@ -1,4 +1,3 @@
-#!/usr/bin/env python
 """What a user sees of `highwater sql`: output, failures, the prompt, Ctrl-C, and a DuckDB without extensions."""
 
 import os
@@ -7,17 +6,21 @@ import select
 import shutil
 import signal
 import subprocess
-from pathlib import Path
 
-from readers import produce
-from support import Pipeline, check, pipeline, say
+import pytest
 
-READERS = Path(shutil.which("duckdb") or "").parents[1]
+from tests.archive.readers import produce
+from tests.harness.check import check
+from tests.harness.pipeline import DUCKDB, Pipeline, say
+
+pytestmark = [pytest.mark.long, pytest.mark.root]
+
+READERS = DUCKDB.parents[1]
 ENDLESS = "select count(*) from range(1000000000000000) where hash(range) = 0"
 
 
 def sql(run: Pipeline, *arguments: str) -> list[str]:
-    return [os.environ["HIGHWATER"], "sql", "orders", "-b", run.address, *arguments]
+    return [run.binary, "sql", "orders", "-b", run.address, *arguments]
 
 
 def outputs_and_failures(run: Pipeline) -> None:
@@ -97,7 +100,7 @@ def without_extensions(run: Pipeline) -> None:
     check(run.call(*command) == '{"n":100}\n', "the extensions are not installed")
 
 
-with pipeline("archive-sql-shell") as run:
+def test_the_shell(run: Pipeline) -> None:
     temporary = run.folder / "temporary"
     temporary.mkdir()
     os.environ.update(TMPDIR=str(temporary), HOME=str(run.folder))

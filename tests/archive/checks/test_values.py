@@ -1,11 +1,14 @@
-#!/usr/bin/env python
 """A query gets each value as it was written, or fails. Once, sums left out the values that differed from a sample."""
 
 import json
-import os
 import subprocess
 
-from support import Pipeline, check, pipeline, say
+import pytest
+
+from tests.harness.check import check
+from tests.harness.pipeline import Pipeline
+
+pytestmark = [pytest.mark.short, pytest.mark.root]
 
 # More than the newest records that choose the first columns.
 SAMPLE = 1000
@@ -16,40 +19,40 @@ def send(run: Pipeline, topic: str, *values: str, key: str = "k") -> None:
 
 
 def sql(run: Pipeline, topic: str, query: str, *flags: str) -> subprocess.CompletedProcess[str]:
-    command = [os.environ["HIGHWATER"], "sql", topic, "-b", run.address, "--output", "csv", "-c", query, *flags]
+    command = [run.binary, "sql", topic, "-b", run.address, "--output", "csv", "-c", query, *flags]
     return subprocess.run(command, capture_output=True, text=True, cwd=run.folder)
 
 
-def expect(run: Pipeline, topic: str, query: str, rows: str, *flags: str) -> None:
+def check_rows(run: Pipeline, topic: str, query: str, rows: str, *flags: str) -> None:
     done = sql(run, topic, query, *flags)
     check(done.returncode == 0 and " ".join(done.stdout.splitlines()[1:]) == rows, str(done))
 
 
-def expect_failure(run: Pipeline, topic: str, query: str, message: str, *flags: str) -> None:
+def check_failure(run: Pipeline, topic: str, query: str, message: str, *flags: str) -> None:
     done = sql(run, topic, query, *flags)
     check(done.returncode == 1 and message in done.stderr, str(done))
 
 
-def older_records_widen_the_columns(run: Pipeline) -> None:
+def test_older_records_widen_the_columns(run: Pipeline) -> None:
     older = '{"amount":19.5,"id":18446744073709551617,"big":9007199254740993,"code":"x","day":"soon","to":[1],"gone":7}'
     newer = '{"amount":20,"id":1,"big":0.5,"code":1,"day":"2026-03-01","to":{"zip":1}}'
     send(run, "mixed", older, *[newer] * SAMPLE)
     query = 'select sum(amount), max(id), max(big), count(code), max(day), min("to"), sum(gone) from mixed'
-    expect(run, "mixed", query, "20019.5,18446744073709551617,9007199254740993.0,1001,soon,[1],7")
+    check_rows(run, "mixed", query, "20019.5,18446744073709551617,9007199254740993.0,1001,soon,[1],7")
 
 
-def a_query_fails_at_a_missing_value(run: Pipeline) -> None:
+def test_a_query_fails_at_a_missing_value(run: Pipeline) -> None:
     send(run, "broken", '{"amount":1,"n":1}', '{"amount":2,', '{"amount":3.5,"n":3}', '{"amount":4,"n":4}')
-    expect_failure(run, "broken", "select sum(amount) from broken", "partition 0, offset 1: the value is not JSON")
+    check_failure(run, "broken", "select sum(amount) from broken", "partition 0, offset 1: the value is not JSON")
     query = "select count(*) from broken; select sum(amount) from broken where kafka_error is null and amount > 1"
-    expect(run, "broken", f"{query}; select amount from broken_latest", "4 sum(amount) 7.5 amount 4.0")
+    check_rows(run, "broken", f"{query}; select amount from broken_latest", "4 sum(amount) 7.5 amount 4.0")
 
     flags = ["--from", "2", "--column", "amount:long", "--column", "n:long"]
-    expect(run, "broken", "select sum(n) from broken", "7", *flags)
-    expect_failure(run, "broken", "select sum(amount) from broken", "offset 2: column amount: 3.5 does not fit", *flags)
+    check_rows(run, "broken", "select sum(n) from broken", "7", *flags)
+    check_failure(run, "broken", "select sum(amount) from broken", "offset 2: column amount: 3.5 does not fit", *flags)
 
 
-def tables_leave_room(run: Pipeline) -> None:
+def test_tables_leave_room(run: Pipeline) -> None:
     send(run, "orders", '{"amount":20,"n":1,"whole":1,"late":1.25,"day":"2026-03-01","odd":1.5}')
     run.highwater("archive", "orders", "--to", "proposed", "--format", "json", "--yes", "--exit")
     run.highwater("archive", "orders", "--to", "declared", "--column", "n:int", "--column", "whole:long", "--exit")
@@ -58,14 +61,14 @@ def tables_leave_room(run: Pipeline) -> None:
     run.highwater("archive", "orders", "--to", "proposed", "--exit")
     run.highwater("archive", "orders", "--to", "declared", *late, "--exit")
 
-    expect(run, "orders", "select sum(amount) from orders", "39.5", "--archive", "proposed")
+    check_rows(run, "orders", "select sum(amount) from orders", "39.5", "--archive", "proposed")
     table = ["--archive", "declared", "--archive-only"]
-    expect(run, "orders", "select sum(n), sum(late), max(day) from orders", "5000000001,3.25,2026-03-01", *table)
-    expect_failure(run, "orders", "select sum(whole) from orders", "offset 1: column whole: 1.5 does not fit", *table)
-    expect_failure(run, "orders", "select sum(odd) from orders", "offset 0: the table got the column later", *table)
+    check_rows(run, "orders", "select sum(n), sum(late), max(day) from orders", "5000000001,3.25,2026-03-01", *table)
+    check_failure(run, "orders", "select sum(whole) from orders", "offset 1: column whole: 1.5 does not fit", *table)
+    check_failure(run, "orders", "select sum(odd) from orders", "offset 0: the table got the column later", *table)
 
 
-def schemas_get_a_common_type(run: Pipeline) -> None:
+def test_schemas_get_a_common_type(run: Pipeline) -> None:
     for kind, amount in ("int", 20), ("double", 19.5):
         schema = {"type": "record", "name": "Order", "fields": [{"name": "amount", "type": kind}]}
         run.highwater("schema", "register", "-", "--type", "avro", "-s", "typed-value", input=json.dumps(schema))
@@ -73,10 +76,4 @@ def schemas_get_a_common_type(run: Pipeline) -> None:
         if kind == "int":
             run.highwater("archive", "typed", "--to", "typed", "--format", "schema", "--exit")
     for flags in [], ["--archive", "typed"]:
-        expect(run, "typed", "select sum(amount) from typed", "39.5", *flags)
-
-
-with pipeline("archive-values") as started:
-    for case in older_records_widen_the_columns, a_query_fails_at_a_missing_value, tables_leave_room, schemas_get_a_common_type:
-        case(started)
-        say(case.__name__.replace("_", " "))
+        check_rows(run, "typed", "select sum(amount) from typed", "39.5", *flags)

@@ -1,27 +1,27 @@
 """Tests Kafka Connect: a distributed worker copies lines from one file through the broker to another file.
 
 In the end the second file must have every line in order. After a kill lines may be repeated, but none that both connectors had
-committed. With --exactly-once the source writes in transactions and is killed inside them, and the topic must have each line once.
+committed. With exactly-once, the source writes in transactions and is killed inside them, and the topic must have each line once.
 """
 
-import argparse
 import json
 import pathlib
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, __file__.rsplit("/", 2)[0])
+import pytest
+from confluent_kafka import Consumer, IsolationLevel, KafkaError, TopicPartition
+from confluent_kafka.admin import AdminClient, ConfigResource, OffsetSpec, ResourceType
 
-from confluent_kafka import Consumer, IsolationLevel, KafkaError, TopicPartition  # noqa: E402
-from confluent_kafka.admin import AdminClient, ConfigResource, OffsetSpec, ResourceType  # noqa: E402
-from launcher import free_port, node_in  # noqa: E402
+from tests.harness.check import Failure
+from tests.harness.node import Node, node_in
+from tests.harness.ports import free_port
+from tests.harness.programs import INTEROP, JAVA
+from tests.harness.wait import wait_for
 
-JARS = pathlib.Path(__file__).resolve().parents[3] / "target" / "interop" / "connect"
 # A killed worker is a JVM that starts again, which takes more than a minute on a busy host.
 DEADLINE = 180
 INTERNAL = {"config": "connect-configs", "offset": "connect-offsets", "status": "connect-status"}
@@ -36,15 +36,11 @@ EXACTLY_ONCE = {
 }
 
 
-class Failed(Exception):
-    pass
-
-
 class Worker:
-    def __init__(self, bootstrap, directory, exactly_once: bool):
+    def __init__(self, bootstrap: str, directory: pathlib.Path, exactly_once: bool) -> None:
         self.url = f"http://127.0.0.1:{free_port()}"
         self.log = directory / "worker.log"
-        self.refusal = None
+        self.refusal: str | None = None
         self.properties = directory / "worker.properties"
         settings = {
             "bootstrap.servers": bootstrap, "group.id": "connect", "listeners": self.url, "plugin.discovery": "service_load",
@@ -59,10 +55,10 @@ class Worker:
         self.properties.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
 
     def start(self):
-        flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+        flags = ["-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                ["java", *flags, "-cp", f"{JARS}/*", "org.apache.kafka.connect.cli.ConnectDistributed", self.properties],
+                [*JAVA, *flags, "-cp", f"{INTEROP}/connect/*", "org.apache.kafka.connect.cli.ConnectDistributed", self.properties],
                 stdout=log, stderr=log,
             )  # fmt: skip
 
@@ -89,7 +85,7 @@ class Worker:
         states = [status["connector"], *status["tasks"]] if status else []
         failed = [one for one in states if one["state"] == "FAILED"]
         if failed:
-            raise Failed(f"{connector} failed: {failed}")
+            raise Failure(f"{connector} failed: {failed}")
         return len(states) > 1 and all(one["state"] == "RUNNING" for one in states)
 
 
@@ -112,14 +108,15 @@ class Lines:
         self.running.join()
 
 
-class Test:
-    def __init__(self, broker, directory, exactly_once: bool):
+class Copy:
+    def __init__(self, broker: Node, directory: pathlib.Path, exactly_once: bool) -> None:
         self.broker, self.worker = broker, Worker(broker.address, directory, exactly_once)
         self.exactly_once = exactly_once
         self.source, self.sink = directory / "source.txt", directory / "sink.txt"
         self.sink.touch()
         self.lines = Lines(self.source)
-        self.took, self.kept = {}, []
+        self.took: dict[str, float] = {}
+        self.kept: list[tuple[int, int]] = []
 
     def run(self):
         self.worker.start()
@@ -151,14 +148,16 @@ class Test:
         return self.judge()
 
     def until(self, what, is_so):
-        begun = time.monotonic()
-        while not is_so():
+        def story():
+            lines = f"{self.lines.count} lines written, the sink has {self.sink_lines()[-1:]}"
+            return f"the step '{what}'; {lines}; the worker last refused with {self.worker.refusal}"
+
+        def check_worker():
             if self.worker.process.poll() is not None:
-                raise Failed(f"{what}: the worker ended with {self.worker.process.returncode}")
-            if time.monotonic() - begun > DEADLINE:
-                raise Failed(f"{what}: not within {DEADLINE} s; {self.lines.count} lines written, "
-                             f"the sink has {self.sink_lines()[-1:]}; the worker last refused with {self.worker.refusal}")  # fmt: skip
-            time.sleep(0.05)
+                raise Failure(f"{what}: the worker ended with {self.worker.process.returncode}")
+
+        begun = time.monotonic()
+        wait_for(story, is_so, DEADLINE, 0.05, check_worker)
         self.took[what] = time.monotonic() - begun
 
     def passes_on(self, what):
@@ -187,22 +186,23 @@ class Test:
         settings = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True, "isolation.level": isolation}
         consumer = Consumer(settings | {"bootstrap.servers": self.broker.address})
         consumer.assign([TopicPartition("lines", 0, 0)])
-        lines = []
+        lines: list[str] = []
         while (message := consumer.poll(DEADLINE)) is not None and not message.error():
-            lines.append(message.value().decode())
+            lines.append((message.value() or b"").decode())
         consumer.close()
-        if message is None or message.error().code() != KafkaError._PARTITION_EOF:
-            raise Failed(f"failed to read the topic after {len(lines)} lines: {'timeout' if message is None else message.error()}")
+        error = None if message is None else message.error()
+        if error is None or error.code() != KafkaError._PARTITION_EOF:
+            raise Failure(f"failed to read the topic after {len(lines)} lines: {error or 'timeout'}")
         return lines
 
     def check_topic(self) -> int:
         """Checks that the committed records equal the source file. Returns the number of aborted records."""
         lines, expected = self.topic_lines("read_committed"), self.source.read_text().splitlines()
         if lines != expected:
-            raise Failed(f"the topic differs from the {len(expected)} lines of the file: it has {len(lines)}, {len(set(lines))} distinct")
+            raise Failure(f"the topic differs from the {len(expected)} lines of the file: it has {len(lines)}, {len(set(lines))} distinct")
         aborted = len(self.topic_lines("read_uncommitted")) - len(lines)
         if not aborted:
-            raise Failed("no record was aborted: the kills missed the transactions")
+            raise Failure("no record was aborted: the kills missed the transactions")
         return aborted
 
     def keep(self, what):
@@ -226,7 +226,7 @@ class Test:
         for topic, answer in admin.describe_configs([ConfigResource(ResourceType.TOPIC, one) for one in INTERNAL.values()]).items():
             policy = answer.result()["cleanup.policy"].value
             if policy != "compact":
-                raise Failed(f"{topic.name} has cleanup.policy {policy}, expected compact")
+                raise Failure(f"{topic.name} has cleanup.policy {policy}, expected compact")
 
     def judge(self):
         """Each line is in the sink, first in its place; what was committed before a kill is not there again after it."""
@@ -236,7 +236,7 @@ class Test:
         for at, lines in self.kept:
             again = [line for line in sink[at:] if int(line.split()[1]) < lines]
             if again:
-                raise Failed(f"{len(again)} lines were committed and came again, of them {again[:3]}")
+                raise Failure(f"{len(again)} lines were committed and came again, of them {again[:3]}")
         for line in sink:
             if line in seen:
                 twice += 1
@@ -246,7 +246,7 @@ class Test:
         expected = self.source.read_text().splitlines(keepends=True)
         if first != expected:
             at = next((i for i, pair in enumerate(zip(first, expected)) if pair[0] != pair[1]), min(len(first), len(expected)))
-            raise Failed(f"the sink's line {at} is {first[at:at + 1]}, expected {expected[at:at + 1]}; "
+            raise Failure(f"the sink's line {at} is {first[at:at + 1]}, expected {expected[at:at + 1]}; "
                          f"{len(expected)} lines, of them {len(set(expected) - seen)} not in the sink")  # fmt: skip
         return len(expected), twice
 
@@ -255,28 +255,25 @@ class Test:
         self.worker.kill()
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--exactly-once", action="store_true", help="run the worker with exactly.once.source.support=enabled")
-    given = parser.parse_args()
-    with tempfile.TemporaryDirectory() as directory:
-        broker = node_in(given.binary, directory, "group.initial.rebalance.delay.ms=200")
-        broker.start()
-        test = Test(broker, pathlib.Path(directory), given.exactly_once)
-        try:
-            lines, twice = test.run()
-            steps = ", ".join(f"{step} {seconds:.1f} s" for step, seconds in test.took.items())
-            topic = f"each once in the topic, beside {test.check_topic()} aborted; in the sink " if given.exactly_once else ""
-            print(f"connect: {lines} lines, {topic}each in its place, {twice} twice; {steps}")
-            return 0
-        except Failed as failed:
-            said = [line for line in test.worker.log.read_text().splitlines() if line[:1].strip()]
-            print("\n  ".join([f"connect: FAILED: {failed}", *said[-30:]]))
-            return 1
-        finally:
-            test.end()
-            broker.kill()
+@pytest.mark.installs("tests/interop/install")
+@pytest.mark.parametrize(
+    "exactly_once",
+    [
+        pytest.param(False, id="at-least-once", marks=pytest.mark.long),
+        pytest.param(True, id="exactly-once", marks=pytest.mark.short),
+    ],
+)
+def test_a_file_is_copied_in_order(exactly_once, binary, folder, cleanup):
+    broker = cleanup.enter_context(node_in(binary, folder, "group.initial.rebalance.delay.ms=200").running())
+    copy = Copy(broker, folder, exactly_once)
+    cleanup.callback(copy.end)
 
-
-sys.exit(main())
+    try:
+        lines, twice = copy.run()
+        topic = f"each once in the topic, beside {copy.check_topic()} aborted; in the sink " if exactly_once else ""
+    except Failure as failure:
+        said = [line for line in copy.worker.log.read_text().splitlines() if line[:1].strip()]
+        failure.add_note("\n".join(said[-30:]))
+        raise
+    steps = ", ".join(f"{step} {seconds:.1f} s" for step, seconds in copy.took.items())
+    print(f"{lines} lines, {topic}each in its place, {twice} twice; {steps}")

@@ -1,15 +1,11 @@
 """Clients of the group tests, and how to start a member."""
 
 import itertools
-import os
-import pathlib
 import sys
 
-INTEROP = pathlib.Path(__file__).resolve().parent.parent
-ROOT = INTEROP.parent.parent
-INSTALLED = ROOT / "target" / "interop"
-# A short-lived client is quicker without the second compiler.
-JAVA_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"]
+from tests.harness.programs import DEBUG_BUILD, INTEROP, ROOT, java_client
+
+SOURCES = ROOT / "tests/interop"
 
 
 class Client:
@@ -36,26 +32,24 @@ def protocol(variant):
 
 
 def python(client, variant="classic", **lacks):
-    return Client(sys.executable, "-B", INTEROP / "python" / "member.py", client, variant, protocol=protocol(variant), **lacks)
+    return Client(sys.executable, "-B", SOURCES / "python" / "member.py", client, variant, protocol=protocol(variant), **lacks)
 
 
 def java(version, variant="classic"):
-    libs = INSTALLED / f"java-{version}"
-    return Client("java", *JAVA_FLAGS, "-cp", f"{libs}/*:{libs}", "Member", variant, protocol=protocol(variant))
+    return Client(*java_client(version, "Member"), variant, protocol=protocol(variant))
 
 
 def go(client, variant="classic", **lacks):
-    return Client(INSTALLED / "go-clients", "member", client, variant, protocol=protocol(variant), **lacks)
+    return Client(INTEROP / "go-clients", "member", client, variant, protocol=protocol(variant), **lacks)
 
 
 def node(client, variant="classic", **lacks):
-    home = INSTALLED / "node"
+    home = INTEROP / "node"
     return Client("node", home / "member.js", client, variant, protocol=protocol(variant), **lacks)
 
 
 def ours(variant="classic"):
-    target = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
-    return Client(target / "debug" / "group_member", variant, protocol=protocol(variant))
+    return Client(DEBUG_BUILD / "group_member", variant, protocol=protocol(variant))
 
 
 # To add a client, write a program that prints what python/member.py prints, and add a line here.

@@ -8,15 +8,13 @@ import time
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
-from security import librdkafka
+
+from tests.harness.check import Failure
+from tests.harness.wait import wait_for
 
 DEADLINE = 60
 # On a busy host, three JVMs that start at once can take a minute until their first request.
 FIRST_JOIN_DEADLINE = 180
-
-
-class Failed(Exception):
-    pass
 
 
 class Member:
@@ -75,7 +73,7 @@ class Member:
         try:
             self.process.wait(DEADLINE)
         except subprocess.TimeoutExpired:
-            raise Failed(f"member {self.number} did not leave within {DEADLINE} s") from None
+            raise Failure(f"member {self.number} did not leave within {DEADLINE} s") from None
         self.reading.join()
 
     def kill(self):
@@ -100,7 +98,7 @@ class Writer:
     def __init__(self, bootstrap, topic):
         self.topic, self.count, self.stopping = topic, 0, threading.Event()
         self.producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 5,
-                                  "topic.metadata.refresh.interval.ms": 1000, "log_level": 0, **librdkafka()})  # fmt: skip
+                                  "topic.metadata.refresh.interval.ms": 1000, "log_level": 0})  # fmt: skip
         self.written, self.failed = {}, []
         self.running = threading.Thread(target=self.run, daemon=True)
         self.running.start()
@@ -126,14 +124,14 @@ class Writer:
         self.stopping.set()
         self.running.join()
         if self.producer.flush(DEADLINE) or self.failed:
-            raise Failed(f"records could not be written: {self.failed[:3]}")
+            raise Failure(f"records could not be written: {self.failed[:3]}")
 
 
 class Group:
     def __init__(self, name, cluster, partitions):
         self.name, self.cluster, self.count = f"group-{name}", cluster, partitions
         self.topic = f"topic-{name}"
-        self.admin = AdminClient({"bootstrap.servers": cluster.address, "log_level": 0, **librdkafka()})
+        self.admin = AdminClient({"bootstrap.servers": cluster.address, "log_level": 0})
         self.admin.create_topics([NewTopic(self.topic, partitions)])[self.topic].result()
         self.writer = Writer(cluster.address, self.topic)
         self.members, self.every = [], []
@@ -202,15 +200,18 @@ class Group:
         return f"the group: {found.state.name}, " + ", ".join(members)
 
     def until(self, what, is_so, deadline=DEADLINE):
+        """Returns the seconds until the condition held. `what` may be a function, which is called on a failure."""
+
+        def story():
+            stories = [process.story() for process in [self.writer, *self.every]]
+            return "\n  ".join([what if isinstance(what, str) else what(), *stories, self.described()])
+
+        def check_members():
+            if any(one.process.poll() is not None for one in self.members):
+                raise Failure(f"a member ended: {story()}")
+
         begun = time.monotonic()
-        while not is_so():
-            ended = [one for one in self.members if one.process.poll() is not None]
-            if ended or time.monotonic() - begun > deadline:
-                why = "a member ended" if ended else f"not within {deadline} s"
-                stories = [process.story() for process in [self.writer, *self.every]]
-                told = [what if isinstance(what, str) else what(), *stories, self.described()]
-                raise Failed(f"{why}: " + "\n  ".join(told))
-            time.sleep(0.02)
+        wait_for(story, is_so, deadline, 0.02, check_members)
         return time.monotonic() - begun
 
     def judge(self):
@@ -232,11 +233,11 @@ class Group:
         for (partition, offset, value), count in times.items():
             record = f"record {value} at offset {offset} of partition {partition}"
             if written.get(value) != (partition, offset):
-                raise Failed(f"{record} was processed, expected {written.get(value, 'no such record')}")
+                raise Failure(f"{record} was processed, expected {written.get(value, 'no such record')}")
             allowed = 1 + at_risk[partition, offset, value]
             if count > allowed:
                 readers = [one.number for one in self.every if (partition, offset, value) in one.got]
-                raise Failed(f"{record} was processed {count} times, by members {readers}: expected at most {allowed}, since it was committed\n  "
+                raise Failure(f"{record} was processed {count} times, by members {readers}: expected at most {allowed}, since it was committed\n  "
                              + "\n  ".join(one.story() for one in self.every))  # fmt: skip
         return len(times), times.total() - len(times)
 

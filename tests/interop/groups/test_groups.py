@@ -4,24 +4,20 @@ Each client has its own cluster and topic. Numbered records are written all the 
 processed, and only those twice whose reader stopped or lost the partition before it committed them.
 """
 
-import argparse
-import concurrent.futures
-import re
-import subprocess
-import sys
-import tempfile
+import contextlib
 import time
 
-INTEROP = __file__.rsplit("/", 2)[0]
-sys.path[:0] = [INTEROP, f"{INTEROP}/python"]
+import pytest
 
-from clients import CLIENTS, MIGRATIONS, ONCE  # noqa: E402
-from group import FIRST_JOIN_DEADLINE, Failed, Group  # noqa: E402
-from launcher import Cluster  # noqa: E402
+from tests.harness.check import Failure
+from tests.harness.cluster import Cluster, cluster_in
+from tests.harness.marks import size
+from tests.harness.programs import build_our_clients
+from tests.interop.groups.clients import CLIENTS, MIGRATIONS, ONCE
+from tests.interop.groups.group import FIRST_JOIN_DEADLINE, Group
 
 PARTITIONS, GROWN = 6, 8
-# They wait for much of their time. But with five groups on one core, a JVM needs more than a minute to start.
-AT_A_TIME = 3
+SHORT = ["java-4.4 consumer", "confluent-kafka cooperative", "franz-go"]
 # Members of the classic protocol use the same: sessions of 6 s, heartbeats every 500 ms.
 SESSION_S = 6
 SETTINGS = [
@@ -29,6 +25,8 @@ SETTINGS = [
     "group.consumer.session.timeout.ms=6000", "group.consumer.min.session.timeout.ms=6000",
     "group.consumer.heartbeat.interval.ms=500", "group.consumer.min.heartbeat.interval.ms=500",
 ]  # fmt: skip
+
+pytestmark = pytest.mark.installs("tests/interop/install")
 
 
 def lifecycle(group, client):
@@ -52,7 +50,7 @@ def lifecycle(group, client):
         took["static restart"] = group.divided("the static member was stopped and started again")
         # On a busy host a JVM may need longer to start than the session lasts. Then a rebalance is correct.
         if third.assignments != before and took["static restart"] < SESSION_S:
-            raise Failed(f"a static member that came back in time made the other rebalance: from {sorted(had)}, {third.assignments - before} "
+            raise Failure(f"a static member that came back in time made the other rebalance: from {sorted(had)}, {third.assignments - before} "
                          f"assignments, to {sorted(third.partitions)}")  # fmt: skip
     if client.growth:
         group.grow(GROWN)
@@ -96,40 +94,29 @@ def warnings_of(cluster: Cluster) -> list[str]:
     return warnings
 
 
-def run(label, binary, nodes):
-    with tempfile.TemporaryDirectory() as directory:
-        cluster = Cluster(binary, directory, nodes, *SETTINGS)
-        cluster.start()
-        group = Group(label.replace(" ", "-"), cluster, PARTITIONS)
-        try:
-            took = migration(group, *MIGRATIONS[label]) if label in MIGRATIONS else lifecycle(group, CLIENTS[label])
-            records, twice = group.judge()
-            steps = ", ".join(f"{step} {seconds:.1f} s" for step, seconds in took.items())
-            print(f"{label}: {records} records, each processed, {twice} twice; {steps}", flush=True)
-            return True
-        except Failed as failed:
-            print(f"{label}: FAILED: {failed}", *warnings_of(cluster), sep="\n  ", flush=True)
-            return False
-        finally:
-            group.end()
-            cluster.end()
+def check_group(label: str, cluster: Cluster, cleanup: contextlib.ExitStack) -> None:
+    if "highwater" in label:
+        build_our_clients()
+    cleanup.enter_context(cluster.running())
+    group = Group(label.replace(" ", "-"), cluster, PARTITIONS)
+    cleanup.callback(group.end)
+
+    try:
+        took = migration(group, *MIGRATIONS[label]) if label in MIGRATIONS else lifecycle(group, CLIENTS[label])
+        records, twice = group.judge()
+    except Failure as failure:
+        failure.add_note("\n".join(warnings_of(cluster)))
+        raise
+    steps = ", ".join(f"{step} {seconds:.1f} s" for step, seconds in took.items())
+    print(f"{label}: {records} records, each processed, {twice} twice; {steps}")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--nodes", type=int, default=1, help="nodes of each cluster")
-    parser.add_argument("--only", default="", metavar="PATTERN", help="run only groups whose name matches")
-    parser.add_argument("--once", action="store_true", help="one group for each client, not for each of its variants")
-    given = parser.parse_args()
-    labels = [one for one in (ONCE if given.once else [*MIGRATIONS, *CLIENTS]) if re.search(given.only, one)]
-    has_our_client = any("highwater" in label for label in labels)
-    if has_our_client and subprocess.call([f"{INTEROP}/../scripts/shared-build", "build"]):
-        return 1
-    with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as pool:
-        passed = list(pool.map(lambda label: run(label, given.binary, given.nodes), labels))
-    print(f"{passed.count(True)} passed, {passed.count(False)} failed")
-    return 0 if passed and all(passed) else 1
+@pytest.mark.long
+@pytest.mark.parametrize("label", [*MIGRATIONS, *CLIENTS])
+def test_one_node(label, binary, folder, cleanup):
+    check_group(label, cluster_in(binary, folder, 1, *SETTINGS), cleanup)
 
 
-sys.exit(main())
+@pytest.mark.parametrize("label", [pytest.param(label, marks=size(label in SHORT)) for label in ONCE])
+def test_three_nodes(label, binary, folder, cleanup):
+    check_group(label, cluster_in(binary, folder, 3, *SETTINGS), cleanup)

@@ -72,7 +72,7 @@ def explain_skip(message):
     next_offsets[message.partition()] = message.offset() + 1
 
 
-next_offsets = {}
+next_offsets: dict[int, int] = {}
 recent_log = RecentLog()
 logger = logging.Logger("librdkafka")
 logger.addHandler(recent_log)
@@ -95,7 +95,7 @@ while not select.select([sys.stdin], [], [], 0)[0]:
         explain_skip(message)
         value = outline(message.value()).hex()
         say("read", time.monotonic_ns(), message.partition(), message.offset(), value)
-        due[message.partition()] = message.offset() + 1
+        due[message.partition()] = message.offset() + 1  # type: ignore[operator]  # Only errors lack an offset.
     if due and time.monotonic() - committed_at > COMMIT_EVERY_S:
         commit(due)
         due, committed_at = {}, time.monotonic()

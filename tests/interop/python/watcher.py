@@ -84,7 +84,8 @@ async def aio(reader: Reader) -> None:
                 for record in records:
                     reader.say_record(record.topic, record.partition, record.offset, record.value)
             for partition in consumer.assignment():
-                reader.say_position(*partition, await asyncio.wait_for(consumer.position(partition), POLL_S))
+                offset = await asyncio.wait_for(consumer.position(partition), POLL_S)
+                reader.say_position(partition.topic, partition.partition, offset)
         except TimeoutError:
             continue
         except Exception as error:

@@ -8,11 +8,12 @@ import subprocess
 from pathlib import Path
 from typing import Any, Protocol
 
-from cases import Job
-from nodes import DEADLINE_S, PASSWORD, Failure, Nodes
+from tests.harness.check import Failure
+from tests.harness.programs import INTEROP
+from tests.interop.registry.cases import Job
+from tests.interop.registry.nodes import DEADLINE_S, PASSWORD, Nodes
 
 HERE = Path(__file__).resolve().parent
-INSTALLED = HERE.parents[2] / "target" / "interop"
 
 
 class Rejected(Failure):
@@ -30,10 +31,10 @@ class Client(Protocol):
     def close(self) -> None: ...
 
 
-class Process:
+class ExternalClient:
     def __init__(self, name: str, nodes: Nodes, folder: Path) -> None:
         self.log = folder / f"{name}.log"
-        home = INSTALLED / "registry"
+        home = INTEROP / "registry"
         settings = {"bootstrap": nodes.cluster.address, "ca": nodes.ca, "user": name, "password": PASSWORD}
         settings["descriptors"] = str(home / "generated" / "descriptors")
 

@@ -11,17 +11,16 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from cases import Job
 from confluent_kafka.admin import AdminClient, NewTopic, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
-from launcher import Cluster
+
+from tests.harness.check import Failure
+from tests.harness.cluster import cluster_in
+from tests.harness.node import create_certificates
+from tests.interop.registry.cases import Job
 
 ADMIN, PASSWORD = "admin", "a long password: with a colon"
 SETTINGS = [f"security.admin={ADMIN}", f"security.admin.password={PASSWORD}", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]
 DEADLINE_S = 60
-
-
-class Failure(Exception):
-    pass
 
 
 class Nodes:
@@ -29,12 +28,10 @@ class Nodes:
         self.binary = binary
         self.tls = folder / "tls"
         self.ca = str(self.tls / "ca.crt")
-        subprocess.run([binary, "certificates", self.tls, "--nodes", "127.0.0.1"], check=True, capture_output=True)
+        create_certificates(binary, self.tls, "--nodes", "127.0.0.1")
         self.trust = ssl.create_default_context(cafile=self.ca)
 
-        self.cluster = Cluster(binary, folder, 3, *SETTINGS)
-        for broker in self.cluster.brokers.values():
-            broker.command += ["--tls", str(self.tls / "127.0.0.1")]
+        self.cluster = cluster_in(binary, folder, 3, *SETTINGS, flags=["--tls", self.tls / "127.0.0.1"])
 
     def url(self, number: int) -> str:
         """Returns the URL of a node. Any number names one, and its two neighbours name the others."""

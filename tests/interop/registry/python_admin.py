@@ -5,8 +5,10 @@ from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka.schema_registry import Metadata, MetadataProperties, Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError
-from nodes import ADMIN, Failure, Nodes
-from python_client import connect
+
+from tests.harness.check import Failure
+from tests.interop.registry.nodes import ADMIN, Nodes
+from tests.interop.registry.python_client import connect
 
 CONTEXT = ".python-admin"
 ITEMS, LISTS = f":{CONTEXT}:items", f":{CONTEXT}:shop/lists"

@@ -1,11 +1,10 @@
-"""Writes and reads with confluent-kafka for Python, in the driver's process."""
+"""Writes and reads with confluent-kafka for Python, in the test's process."""
 
 import functools
+import importlib
 import json
 from typing import Any
 
-from cases import Job
-from clients import Rejected
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
@@ -13,8 +12,11 @@ from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSe
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import json_format
-from nodes import DEADLINE_S, PASSWORD, Failure, Nodes
-from shop import crate_pb2, order_pb2
+
+from tests.harness.check import Failure
+from tests.interop.registry.cases import Job
+from tests.interop.registry.clients import Rejected
+from tests.interop.registry.nodes import DEADLINE_S, PASSWORD, Nodes
 
 
 def put_id_into_header(payload: bytes, context: Any, schema_id: Any) -> bytes:
@@ -35,7 +37,9 @@ def connect(nodes: Nodes, url: str, user: str) -> SchemaRegistryClient:
 
 def message_class(job: Job) -> Any:
     names = job.message.split(".")[1:]
-    return functools.reduce(getattr, names, crate_pb2 if names[0] == "Crate" else order_pb2)
+    # The installer generates these modules, so they may be missing when pytest collects the tests.
+    module = importlib.import_module("shop.crate_pb2" if names[0] == "Crate" else "shop.order_pb2")
+    return functools.reduce(getattr, names, module)
 
 
 def subject_settings(job: Job) -> dict[str, Any]:

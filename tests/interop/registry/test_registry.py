@@ -4,23 +4,25 @@ In each case of cases.py, every writer writes a record to a topic of its own, wh
 with the help of another node than the writer used, and so does the node itself.
 """
 
-import argparse
 import contextlib
 import dataclasses
 import functools
 import re
 import shutil
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-import python_admin
-from cases import CLIENTS, Case, Job, all_cases
-from clients import Client, Process, Rejected
-from nodes import ADMIN, Failure, Nodes
-from python_client import Python
+import pytest
+
+from tests.harness.check import Failure, expect
+from tests.harness.programs import INTEROP
+from tests.interop.registry import python_admin
+from tests.interop.registry.cases import CLIENTS, Case, Job, all_cases
+from tests.interop.registry.clients import Client, ExternalClient, Rejected
+from tests.interop.registry.nodes import ADMIN, Nodes
+from tests.interop.registry.python_client import Python
 
 SHORT_CLIENTS = frozenset({"python", "kafkajs"})
 SHORT_CASES = "avro|avro-lookup|avro-url-context|json|json-header-guid|protobuf|protobuf-lookup|protobuf-subject-context|protobuf-after-map"
@@ -29,10 +31,7 @@ GUEST = "guest"
 ERRORS = Case("errors", "AVRO")
 Clients = dict[str, Client]
 
-
-def expect(what: str, found: Any, expected: Any) -> None:
-    if found != expected:
-        raise Failure(f"{what}: {found!r} instead of {expected!r}")
+pytestmark = pytest.mark.installs("tests/interop/install")
 
 
 def exchange(nodes: Nodes, clients: Clients, case: Case, writer: str, node: int) -> None:
@@ -75,29 +74,6 @@ def report_errors(nodes: Nodes, name: str, client: Client) -> None:
     expect_rejection(client, dataclasses.replace(job, how="plain", value="plain"), {None, 0}, "validat")
 
 
-def explain_plain_bytes(nodes: Nodes) -> None:
-    produced = nodes.command("produce", ERRORS.topic("python"), input="plain bytes\n")
-    if produced.returncode == 0 or "it names no schema" not in produced.stderr:
-        raise Failure(f"`highwater produce` ends with status {produced.returncode}: {produced.stderr}")
-
-
-def administer_with_franz(nodes: Nodes, client: Client) -> None:
-    if wrong := client.ask("administer", ERRORS.job("franz-go", ADMIN, nodes.url(0))):
-        raise Failure("\n    ".join(wrong))
-
-
-def all_tests(nodes: Nodes, clients: Clients, cases: list[Case]) -> Iterator[tuple[str, Callable[[], None]]]:
-    for name, client in clients.items():
-        yield f"errors of {name}", functools.partial(report_errors, nodes, name, client)
-    yield "errors of the command line", functools.partial(explain_plain_bytes, nodes)
-    yield "administration with python", functools.partial(python_admin.administer, nodes)
-    if "franz-go" in clients:
-        yield "administration with franz-go", functools.partial(administer_with_franz, nodes, clients["franz-go"])
-    for number, case in enumerate(cases):
-        for node, writer in enumerate(sorted(case.writers & clients.keys()), number):
-            yield case.topic(writer), functools.partial(exchange, nodes, clients, case, writer, node)
-
-
 def prepare(nodes: Nodes, names: frozenset[str], cases: list[Case]) -> None:
     nodes.cluster.start()
     nodes.create([*names, GUEST], {case.topic(writer): case.context(writer) for case in [*cases, ERRORS] for writer in case.writers & names})
@@ -107,45 +83,96 @@ def prepare(nodes: Nodes, names: frozenset[str], cases: list[Case]) -> None:
     nodes.allow("kafkajs", "alter-configs", "topic:*")
 
 
-def passes(label: str, test: Callable[[], None]) -> bool:
-    try:
-        test()
-    except Exception as failure:  # Clients raise errors of many types.
-        print(f"{label}: FAILED: {type(failure).__name__}: {failure}", flush=True)
-        return False
-    print(f"{label}: passed", flush=True)
-    return True
+@dataclasses.dataclass(frozen=True)
+class Form:
+    """The clients and cases of the short or the long form. All tests of a form share its nodes."""
+
+    name: str
+    clients: frozenset[str]
+    case_pattern: str
+    install_flags: tuple[str, ...]
+
+    def cases(self) -> list[Case]:
+        return [case for case in all_cases() if re.fullmatch(self.case_pattern, case.name)]
+
+    def param(self, *values: object, name: str = "") -> Any:
+        installs = pytest.mark.installs("tests/interop/registry/install", *self.install_flags)
+        marks = [getattr(pytest.mark, self.name), installs]
+        return pytest.param(self, *values, id=f"{self.name} {name}".strip(), marks=marks)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--only", default="", metavar="PATTERN", help="do only the tests whose name matches")
-    parser.add_argument("--short", action="store_true", help="use only Python and KafkaJS, and some of the cases")
-    given = parser.parse_args()
-    names = SHORT_CLIENTS if given.short else CLIENTS
-    cases = [case for case in all_cases() if not given.short or re.fullmatch(SHORT_CASES, case.name)]
-    cases = [case for case in cases if any(re.search(given.only, case.topic(writer)) for writer in case.writers)]
+SHORT = Form("short", SHORT_CLIENTS, SHORT_CASES, ("--short",))
+LONG = Form("long", CLIENTS, ".*", ())
+FORMS = [SHORT, LONG]
 
-    folder = Path(tempfile.mkdtemp(prefix="highwater-registry-"))
-    with contextlib.ExitStack() as cleanup:
-        nodes = Nodes(given.binary, folder)
+
+def exchanges() -> Iterator[Any]:
+    for form in FORMS:
+        for number, case in enumerate(form.cases()):
+            for node, writer in enumerate(sorted(case.writers & form.clients), number):
+                yield form.param(case, writer, node, name=case.topic(writer))
+
+
+class Setup(NamedTuple):
+    nodes: Nodes
+    clients: Clients
+
+
+@pytest.fixture(scope="module")
+def start(binary: str, request: pytest.FixtureRequest) -> Iterator[Callable[[Form], Setup]]:
+    """Starts the nodes and clients of a form when its first test asks for them. Their folder stays after a failure."""
+    root = Path(tempfile.mkdtemp(prefix="highwater-registry-"))
+    failed_before = request.session.testsfailed
+
+    @functools.cache
+    def start_form(form: Form) -> Setup:
+        patch.syspath_prepend(INTEROP / "registry/generated")
+        folder = Path(tempfile.mkdtemp(prefix=f"{form.name}-", dir=root))
+        nodes = Nodes(binary, folder)
         cleanup.callback(nodes.cluster.end)
-        prepare(nodes, names, cases)
+        prepare(nodes, form.clients, form.cases())
 
         clients: Clients = {}
-        for name in sorted(names):
-            clients[name] = Python(nodes) if name == "python" else Process(name, nodes, folder)
+        for name in sorted(form.clients):
+            clients[name] = Python(nodes) if name == "python" else ExternalClient(name, nodes, folder)
             cleanup.callback(clients[name].close)
-        passed = [passes(label, test) for label, test in all_tests(nodes, clients, cases) if re.search(given.only, label)]
+        return Setup(nodes, clients)
 
-    if not passed or not all(passed):
-        print(f"{passed.count(True)} passed, {passed.count(False)} failed; files and logs are in {folder}")
-        return 1
-    shutil.rmtree(folder)
-    print(f"{len(names)} clients, {len(cases)} cases: {len(passed)} tests passed")
-    return 0
+    with pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as cleanup:
+        yield start_form
+    if request.session.testsfailed == failed_before:
+        shutil.rmtree(root)
+    else:
+        print(f"files and logs are in {root}")
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.fixture
+def started(start: Callable[[Form], Setup], form: Form) -> Setup:
+    return start(form)
+
+
+@pytest.mark.parametrize(("form", "name"), [form.param(name, name=name) for form in FORMS for name in sorted(form.clients)])
+def test_a_client_reports_errors(started: Setup, name: str) -> None:
+    report_errors(started.nodes, name, started.clients[name])
+
+
+@pytest.mark.parametrize("form", [form.param() for form in FORMS])
+def test_the_command_line_explains_plain_bytes(started: Setup) -> None:
+    produced = started.nodes.command("produce", ERRORS.topic("python"), input="plain bytes\n")
+    assert produced.returncode != 0 and "it names no schema" in produced.stderr
+
+
+@pytest.mark.parametrize("form", [form.param() for form in FORMS])
+def test_administration_with_python(started: Setup) -> None:
+    python_admin.administer(started.nodes)
+
+
+@pytest.mark.parametrize("form", [LONG.param()])
+def test_administration_with_franz_go(started: Setup) -> None:
+    wrong = started.clients["franz-go"].ask("administer", ERRORS.job("franz-go", ADMIN, started.nodes.url(0)))
+    assert not wrong, "\n".join(wrong)
+
+
+@pytest.mark.parametrize(("form", "case", "writer", "node"), list(exchanges()))
+def test_all_readers_decode_a_record(started: Setup, case: Case, writer: str, node: int) -> None:
+    exchange(started.nodes, started.clients, case, writer, node)

@@ -3,11 +3,9 @@
 import collections
 import os
 import signal
-import subprocess
 from collections.abc import Callable
 from typing import Any
 
-import waiting
 from confluent_kafka import KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import (
     AclBinding,
@@ -20,10 +18,13 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
-from group import Failed
-from readers import Partition, Reader
-from relay import Relay
-from servers import Servers
+
+from tests.harness.check import Failure
+from tests.harness.node import run_command
+from tests.harness.wait import wait_for
+from tests.interop.scenarios.readers import Partition, Reader
+from tests.interop.scenarios.relay import Relay
+from tests.interop.scenarios.servers import Servers
 
 PARTITIONS = 2
 DEADLINE_S = 120
@@ -95,18 +96,13 @@ class Event:
             if text != ERASED:
                 self.required[topic, number].add(text)
         if producer.flush(DEADLINE_S) or failures:
-            raise Failed(f"{self.name}: records could not be written: {failures[:1]}")
+            raise Failure(f"{self.name}: records could not be written: {failures[:1]}")
 
     def highwater(self, *arguments: object) -> str:
-        command = [self.binary, *map(str, arguments), "-b", self.servers.address]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
-        if done.returncode:
-            raise Failed(f"{self.name}: {command} has failed: {done.stderr}")
-        return done.stdout
+        return run_command(self.binary, self.servers.address, *arguments, timeout_s=DEADLINE_S)
 
     def wait_until(self, what: str, condition: Callable[[], bool]) -> None:
-        if not waiting.until(condition, DEADLINE_S, lambda: None, interval=0.5):
-            raise Failed(f"{self.name}: not within {DEADLINE_S} s: {what}")
+        wait_for(f"this in the event {self.name}: {what}", condition, DEADLINE_S, interval=0.5)
 
     def described(self) -> list[Any]:
         """Returns the partitions of the changed topic, or none if no node answers."""

@@ -2,13 +2,12 @@
 
 import collections
 import dataclasses
-import os
 import pathlib
 import subprocess
 import sys
 import threading
 
-from clients import INSTALLED, INTEROP, JAVA_FLAGS, ROOT
+from tests.harness.programs import DEBUG_BUILD, INTEROP, ROOT, java_client
 
 # A topic and the number of one of its partitions.
 Partition = tuple[str, int]
@@ -22,22 +21,20 @@ class Client:
 
 
 BOTH = ["assigned", "classic"]
-JAVA_LIBS = INSTALLED / "java-4.4"
-PYTHON: list[object] = [sys.executable, "-B", INTEROP / "python" / "watcher.py"]
-OUR_BUILD = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "debug"
+PYTHON: list[object] = [sys.executable, "-B", ROOT / "tests/interop/python/watcher.py"]
 
 # To add a client, write a program that does what python/watcher.py does, and add a line here.
 CLIENTS = {
-    "java": Client(["java", *JAVA_FLAGS, "-cp", f"{JAVA_LIBS}/*:{JAVA_LIBS}", "Watcher"], [*BOTH, "cooperative", "consumer"], True),
+    "java": Client([*java_client("4.4", "Watcher")], [*BOTH, "cooperative", "consumer"], True),
     "librdkafka": Client([*PYTHON, "confluent-kafka"], [*BOTH, "consumer"], True),
-    "franz-go": Client([INSTALLED / "go-watcher", "franz-go"], BOTH),
-    "sarama": Client([INSTALLED / "go-watcher", "sarama"], BOTH),
-    "sarama-1.46": Client([INSTALLED / "go-watcher-sarama-1.46", "sarama"], BOTH),
-    "kafka-go": Client([INSTALLED / "go-watcher", "kafka-go"], BOTH),
+    "franz-go": Client([INTEROP / "go-watcher", "franz-go"], BOTH),
+    "sarama": Client([INTEROP / "go-watcher", "sarama"], BOTH),
+    "sarama-1.46": Client([INTEROP / "go-watcher-sarama-1.46", "sarama"], BOTH),
+    "kafka-go": Client([INTEROP / "go-watcher", "kafka-go"], BOTH),
     "aiokafka": Client([*PYTHON, "aiokafka"], BOTH, True),
-    "kafkajs": Client(["node", INSTALLED / "node/watcher.js"], ["classic"]),
-    "rskafka": Client([INSTALLED / "rskafka/debug/rskafka-watcher"], ["assigned"]),
-    "highwater": Client([OUR_BUILD / "watcher"], [*BOTH, "consumer"], True),
+    "kafkajs": Client(["node", INTEROP / "node/watcher.js"], ["classic"]),
+    "rskafka": Client([INTEROP / "rskafka/debug/rskafka-watcher"], ["assigned"]),
+    "highwater": Client([DEBUG_BUILD / "watcher"], [*BOTH, "consumer"], True),
 }
 
 

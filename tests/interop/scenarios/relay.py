@@ -5,7 +5,7 @@ import collections
 import contextlib
 import threading
 
-from launcher import free_port
+from tests.harness.ports import free_port
 
 # Where a request's client id begins, after its API key, version and correlation id.
 CLIENT_ID = 8

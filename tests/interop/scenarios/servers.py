@@ -2,11 +2,12 @@
 
 import os
 import subprocess
+from pathlib import Path
 from typing import Protocol
 
-from clients import ROOT
-from launcher import Cluster
-from relay import Relay
+from tests.harness.cluster import cluster_in
+from tests.harness.programs import ROOT
+from tests.interop.scenarios.relay import Relay
 
 NODES = (1, 2, 3)
 SETTINGS = [
@@ -44,8 +45,8 @@ class Servers(Protocol):
 class Highwater:
     erases_last_tombstone = True
 
-    def __init__(self, binary: str, folder: str, relay: Relay) -> None:
-        self.cluster = Cluster(binary, folder, len(NODES), *SETTINGS)
+    def __init__(self, binary: str, folder: Path, relay: Relay) -> None:
+        self.cluster = cluster_in(binary, folder, len(NODES), *SETTINGS)
         addresses = []
         for broker in self.cluster.brokers.values():
             addresses.append(relay.add(int(broker.address.rsplit(":", 1)[1])))

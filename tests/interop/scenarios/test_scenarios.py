@@ -11,28 +11,25 @@ A cell is one event, one client and one mode. It may have these faults:
 kafka.txt lists the faults that clients have with Kafka, and --kafka adds to it. Any other fault fails the test.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import pathlib
 import re
-import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Callable
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent), str(HERE.parent / "groups"), str(HERE.parent / "python")]
+import pytest
 
-import waiting  # noqa: E402
-from events import PARTITIONS, ROUNDS, Event  # noqa: E402
-from group import FIRST_JOIN_DEADLINE, Failed  # noqa: E402
-from readers import CLIENTS, OUR_BUILD, Partition, Reader, Watcher  # noqa: E402
-from relay import Relay  # noqa: E402
-from servers import Highwater, Kafka, Servers  # noqa: E402
+from tests.harness.check import Failure
+from tests.harness.programs import DEBUG_BUILD, build_our_clients
+from tests.harness.wait import poll
+from tests.interop.groups.group import FIRST_JOIN_DEADLINE
+from tests.interop.scenarios.events import PARTITIONS, ROUNDS, Event
+from tests.interop.scenarios.readers import CLIENTS, Partition, Reader, Watcher
+from tests.interop.scenarios.relay import Relay
+from tests.interop.scenarios.servers import Highwater, Kafka, Servers
 
-KAFKA_FAULTS = HERE / "kafka.txt"
+KAFKA_FAULTS = pathlib.Path(__file__).with_name("kafka.txt")
 # Longer than the 45 s after which most clients replace a lost member of their group.
 DEADLINE_S = 60
 # Most clients commit every 5 s. What they have not committed may come again for good reason.
@@ -54,9 +51,9 @@ class Scenario:
 
     def run(self) -> Faults:
         event = self.event
-        if not waiting.until(lambda: not any(map(self.missing_records, event.readers)), FIRST_JOIN_DEADLINE, lambda: None):
+        if not poll(lambda: not any(map(self.missing_records, event.readers)), FIRST_JOIN_DEADLINE):
             late = {reader.name: reader.last_error for reader in event.readers if self.missing_records(reader)}
-            raise Failed(f"readers lack the first records: {late}")
+            raise Failure(f"readers lack the first records: {late}")
         time.sleep(COMMIT_INTERVAL_S)
         self.wait_for_readers(self.wrong_positions)
 
@@ -104,7 +101,7 @@ class Scenario:
             found.update({reader.name: faults_of(reader) for reader in self.event.readers})
             return all(faults.keys() <= self.known.get(name, set()) for name, faults in found.items())
 
-        waiting.until(are_as_with_kafka, DEADLINE_S, lambda: None)
+        poll(are_as_with_kafka, DEADLINE_S)
         for name, faults in found.items():
             self.faults[name].update(faults)
 
@@ -166,37 +163,44 @@ def report(found: Faults, known: dict[str, set[str]]) -> int:
     return sum(not faults.keys() <= known.get(cell, set()) for cell, faults in found.items())
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--kafka", action="store_true", help="run on Apache Kafka, and add its faults to kafka.txt")
-    parser.add_argument("--events", default="", metavar="PATTERN", help="run only events whose name matches")
-    parser.add_argument("--clients", default="", metavar="PATTERN", help="run only clients whose name matches")
-    given = parser.parse_args()
-    clients = [client for client in CLIENTS if re.search(given.clients, client)]
-    if "highwater" in clients and not (OUR_BUILD / "watcher").exists():
-        subprocess.check_call([HERE / "../../scripts/shared-build", "build"])
+@pytest.mark.installs("tests/interop/install")
+@pytest.mark.parametrize(
+    ("event_pattern", "client_pattern"),
+    [
+        pytest.param("delete|recreate|compact", "java|librdkafka|rskafka", id="some", marks=pytest.mark.short),
+        pytest.param("", "", id="all", marks=pytest.mark.long),
+    ],
+)
+def test_no_client_does_worse_than_with_kafka(
+    event_pattern: str,
+    client_pattern: str,
+    binary: str,
+    folder: pathlib.Path,
+    cleanup: contextlib.ExitStack,
+    pytestconfig: pytest.Config,
+) -> None:
+    given = pytestconfig.option
+    event_pattern = given.events or event_pattern
+    clients = [client for client in CLIENTS if re.search(given.clients or client_pattern, client)]
+    if "highwater" in clients and not (DEBUG_BUILD / "watcher").exists():
+        build_our_clients()
+
+    relay = Relay()
+    servers: Servers = Kafka(relay) if given.kafka else Highwater(binary, folder, relay)
+    cleanup.callback(servers.end)
+    servers.start()
 
     known = {} if given.kafka else read_kafka_faults()
     cells = failed = 0
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as running:
-        relay = Relay()
-        servers: Servers = Kafka(relay) if given.kafka else Highwater(given.binary, folder, relay)
-        running.callback(servers.end)
-        servers.start()
-
-        for kinds in ROUNDS:
-            events = [kind(name, servers, relay, given.binary) for name, kind in kinds.items() if re.search(given.events, name)]
-            if not events:
-                continue
-            found = run_round(events, clients, known, pathlib.Path(folder))
-            if given.kafka:
-                add_kafka_faults(found)
-            cells += len(found)
-            failed += report(found, read_kafka_faults())
+    for kinds in ROUNDS:
+        events = [kind(name, servers, relay, binary) for name, kind in kinds.items() if re.search(event_pattern, name)]
+        if not events:
+            continue
+        found = run_round(events, clients, known, folder)
+        if given.kafka:
+            add_kafka_faults(found)
+        cells += len(found)
+        failed += report(found, read_kafka_faults())
 
     print(f"{cells} cells, {failed} worse than with Kafka")
-    return 1 if failed or not cells else 0
-
-
-sys.exit(main())
+    assert cells and not failed

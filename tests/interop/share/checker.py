@@ -3,7 +3,8 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 
-from workers import Delivery, Failure, Position
+from tests.harness.check import Failure
+from tests.interop.share.workers import Delivery, Position
 
 FINAL_VERDICTS = ("accept", "reject")
 # A client fetches ahead. So it may still hand out a record whose lock it has lost with a leader, and which another worker has

@@ -6,11 +6,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import checker
-import waiting
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Message, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
-from workers import DEADLINE_S, Delivery, Failure, Position, Worker
+
+from tests.harness.check import Failure
+from tests.harness.wait import wait_for
+from tests.interop.share import checker
+from tests.interop.share.workers import DEADLINE_S, Delivery, Position, Worker
 
 PARTITIONS = 3
 # What the workers are to do with the records, in turns. The length is a prime, so each partition gets all of them.
@@ -96,16 +98,15 @@ class Group:
     def wait_for(self, what: str, condition: Callable[[], object]) -> float:
         """Returns the seconds until the condition held."""
 
-        def failure(why: str) -> Failure:
-            return Failure("\n  ".join([f"waited for {what}, but {why}", *map(str, self.workers)]))
+        def story() -> str:
+            return "\n  ".join([what, *map(str, self.workers)])
 
         def check_workers() -> None:
             if any(worker.process.poll() is not None for worker in self.workers):
-                raise failure("a worker ended")
+                raise Failure(f"a worker ended while the test waited for {story()}")
 
         begun = time.monotonic()
-        if not waiting.until(condition, DEADLINE_S, check_workers):
-            raise failure(f"{DEADLINE_S} s have passed")
+        wait_for(story, condition, DEADLINE_S, meanwhile=check_workers)
         return time.monotonic() - begun
 
     def wait_for_progress(self, after: str) -> float:

@@ -1,30 +1,27 @@
 """Tests the share consumers of Java, franz-go and librdkafka while leaders, coordinators and workers are killed.
 
-Each run has a cluster of its own. Records are written all the time, and checker.py follows each of them.
+Each test has a cluster of its own. Records are written all the time, and checker.py follows each of them.
 """
 
-import argparse
 import contextlib
-import functools
-import re
-import shutil
-import sys
-import tempfile
-from collections.abc import Callable
 from pathlib import Path
 
-import checker
-import tool
-from group import PARTITIONS, Group
-from launcher import Cluster
-from workers import PROGRAMS, Failure
+import pytest
+
+from tests.harness.check import Failure
+from tests.harness.cluster import Cluster, cluster_in
+from tests.interop.share import checker, tool
+from tests.interop.share.group import PARTITIONS, Group
+from tests.interop.share.workers import PROGRAMS
 
 # The partitions of a worker that was killed go to others when its session ends.
 SETTINGS = [
     "group.share.session.timeout.ms=6000", "group.share.min.session.timeout.ms=6000",
     "group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500",
 ]  # fmt: skip
-Test = Callable[[Group, Cluster], str]
+SIZES = [pytest.param(1, id="one-node"), pytest.param(3, id="three-nodes")]
+
+pytestmark = pytest.mark.installs("tests/interop/install")
 
 
 def kill_node(group: Group, cluster: Cluster, node: int, role: str) -> float:
@@ -39,7 +36,7 @@ def kill_node(group: Group, cluster: Cluster, node: int, role: str) -> float:
     return seconds
 
 
-def survive(clients: list[str], rounds: int, group: Group, cluster: Cluster) -> str:
+def survive(clients: list[str], rounds: int, group: Group, cluster: Cluster) -> None:
     for client in clients:
         group.join(client)
     group.writing.start()
@@ -65,7 +62,7 @@ def survive(clients: list[str], rounds: int, group: Group, cluster: Cluster) -> 
     if untried - {("librdkafka", "renew")}:
         raise Failure(f"these verdicts were never confirmed: {untried}")
     counts = f"{len(group.written)} records, {len(group.deliveries())} deliveries, {len(group.letters)} dead letters"
-    return f"{counts}; {len(pauses)} nodes killed, all workers went on within {max(pauses):.1f} s"
+    print(f"{counts}; {len(pauses)} nodes killed, all workers went on within {max(pauses):.1f} s")
 
 
 def check_after_restart(group: Group, cluster: Cluster, client: str) -> None:
@@ -85,46 +82,32 @@ def check_after_restart(group: Group, cluster: Cluster, client: str) -> None:
         raise Failure(f"{len(repeated)} finished records came again after a restart of all nodes, such as {repeated[:3]}")
 
 
-def passes(label: str, nodes: int, test: Test, binary: str) -> bool:
-    folder = Path(tempfile.mkdtemp(prefix="highwater-share-"))
-    try:
-        with contextlib.ExitStack() as cleanup:
-            cluster = Cluster(binary, folder, nodes, *SETTINGS)
-            cleanup.callback(cluster.end)
-            cluster.start()
-            group = Group("jobs", cluster.address, folder)
-            cleanup.callback(group.end)
-            print(f"{label}: {test(group, cluster)}", flush=True)
-    except Failure as failure:
-        print(f"{label}: FAILED: {failure}\n  files and logs are in {folder}", flush=True)
-        return False
-    shutil.rmtree(folder)
-    return True
+@pytest.fixture
+def cluster(node_count: int, binary: str, folder: Path, cleanup: contextlib.ExitStack) -> Cluster:
+    return cleanup.enter_context(cluster_in(binary, folder, node_count, *SETTINGS).running())
 
 
-def all_runs() -> list[tuple[str, int, Test]]:
-    runs: list[tuple[str, int, Test]] = []
-    for nodes, cluster in (1, "one node"), (3, "three nodes"):
-        for client in PROGRAMS:
-            runs.append((f"{client} on {cluster}", nodes, functools.partial(survive, [client] * 4, 3)))
-        runs.append((f"kafka-share-groups.sh on {cluster}", nodes, lambda group, _: tool.try_commands(group)))
-    return runs
+@pytest.fixture
+def group(cluster: Cluster, folder: Path, cleanup: contextlib.ExitStack) -> Group:
+    group = Group("jobs", cluster.address, folder)
+    cleanup.callback(group.end)
+    return group
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--only", default="", metavar="PATTERN", help="do only the runs whose name matches")
-    parser.add_argument("--short", action="store_true", help="do one run: a group of all three clients on three nodes, with each fault once")
-    given = parser.parse_args()
-
-    runs: list[tuple[str, int, Test]] = [("all clients on three nodes", 3, functools.partial(survive, sorted(PROGRAMS), 1))]
-    if not given.short:
-        runs += all_runs()
-    passed = [passes(label, nodes, test, given.binary) for label, nodes, test in runs if re.search(given.only, label)]
-    print(f"{passed.count(True)} passed, {passed.count(False)} failed")
-    return 0 if passed and all(passed) else 1
+@pytest.mark.short
+@pytest.mark.parametrize("node_count", SIZES[1:])
+def test_all_clients_share_a_group(group: Group, cluster: Cluster) -> None:
+    survive(sorted(PROGRAMS), 1, group, cluster)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.mark.long
+@pytest.mark.parametrize("node_count", SIZES)
+@pytest.mark.parametrize("client", PROGRAMS)
+def test_four_workers_of_a_client(client: str, group: Group, cluster: Cluster) -> None:
+    survive([client] * 4, 3, group, cluster)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("node_count", SIZES)
+def test_kafkas_tool_for_share_groups(group: Group) -> None:
+    tool.try_commands(group)

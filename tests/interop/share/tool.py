@@ -2,14 +2,17 @@
 
 import subprocess
 
-from group import PARTITIONS, Group
-from workers import DEADLINE_S, INSTALLED, JAVA, Failure
+from tests.harness.check import Failure
+from tests.harness.programs import INTEROP, JAVA
+from tests.interop.share.group import PARTITIONS, Group
+from tests.interop.share.workers import DEADLINE_S
 
 RECORDS = 4
 
 
 def run(group: Group, *arguments: str) -> str:
-    command = [*JAVA, "-cp", f"{INSTALLED}/tools/*", "org.apache.kafka.tools.consumer.group.ShareGroupCommand", "--bootstrap-server", group.bootstrap]
+    tool = "org.apache.kafka.tools.consumer.group.ShareGroupCommand"
+    command = [*JAVA, "-Xmx128m", "-cp", f"{INTEROP}/tools/*", tool, "--bootstrap-server", group.bootstrap]
     done = subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=DEADLINE_S)
     return done.stdout + done.stderr
 
@@ -29,7 +32,7 @@ def expect_rows(group: Group, columns: list[str], expected: list[list[object]], 
         raise Failure(f"kafka-share-groups.sh {' '.join(arguments)}: expected {columns} to be {expected}, got:\n{printed}")
 
 
-def try_commands(group: Group) -> str:
+def try_commands(group: Group) -> None:
     named, partitions = ("--group", group.name), range(PARTITIONS)
     offsets = ["PARTITION", "START-OFFSET", "LAG"]
     reset = ("--reset-offsets", *named, "--topic", group.name, "--execute")
@@ -57,4 +60,3 @@ def try_commands(group: Group) -> str:
     expect_rows(group, offsets, [], "--describe", *named, "--offsets")
     expect_text(group, "was successful", "--delete", *named)
     expect_rows(group, ["STATE"], [], "--list", "--state")
-    return "listed, described, reset and deleted a group and its offsets"

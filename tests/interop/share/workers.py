@@ -7,22 +7,18 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.harness.check import Failure
+from tests.harness.programs import INTEROP, java_client
+
 HERE = Path(__file__).resolve().parent
-INSTALLED = HERE.parents[2] / "target/interop"
-# A short-lived client is quicker without the second compiler.
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"]
 PROGRAMS = {
-    "java": [*JAVA, "-cp", f"{INSTALLED}/java-4.4/*:{INSTALLED}/java-4.4", "ShareWorker"],
-    "franz-go": [f"{INSTALLED}/go-clients", "share"],
+    "java": java_client("4.4", "ShareWorker"),
+    "franz-go": [f"{INTEROP}/go-clients", "share"],
     "librdkafka": [sys.executable, "-B", f"{HERE}/worker.py"],
 }
 DEADLINE_S = 60
 # A partition and an offset.
 Position = tuple[int, int]
-
-
-class Failure(Exception):
-    """A node or a client did not do what it must."""
 
 
 @dataclass

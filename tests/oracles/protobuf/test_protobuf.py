@@ -6,7 +6,6 @@
 4. Records decode to Python's JSON, and that JSON encodes to the same message.
 """
 
-import argparse
 import base64
 import json
 import struct
@@ -20,9 +19,12 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-import records
-from generate import Generator
+import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
+
+from tests.harness.programs import DEBUG_BUILD, build_our_clients
+from tests.oracles.protobuf import records
+from tests.oracles.protobuf.generate import Generator
 
 FILES = Path(__file__).parent / "files"
 # The first has google/protobuf, and the second google/type.
@@ -36,7 +38,7 @@ class Difference(Exception):
     pass
 
 
-def expect(what: str, ours: object, theirs: object) -> None:
+def check_same(what: str, ours: object, theirs: object) -> None:
     if ours != theirs:
         left, right = (json.dumps(value, sort_keys=True, default=str) for value in (ours, theirs))
         start = max(0, next((at for at, (a, b) in enumerate(zip(left, right)) if a != b), len(left)) - 150)
@@ -107,21 +109,21 @@ class Batch:
         for name, answer in answers.items():
             original = self.descriptors[name]
             try:
-                expect("the stored text compiles to another descriptor", self.as_json(stored[name]), self.as_json(original))
+                check_same("the stored text compiles to another descriptor", self.as_json(stored[name]), self.as_json(original))
                 serialized = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(answer["serialized"]))
                 serialized.name = name
-                expect("the serialized form is another descriptor", self.as_json(serialized), self.as_json(original))
-                expect("normalizing moves a message", positions(normalized[name].message_type), positions(original.message_type))
+                check_same("the serialized form is another descriptor", self.as_json(serialized), self.as_json(original))
+                check_same("normalizing moves a message", positions(normalized[name].message_type), positions(original.message_type))
                 counts["files"] += 1
             except Difference as difference:
                 yield f"{name}: {difference}"
 
     def check_forms(self, name: str) -> dict[str, Any]:
         answer = self.ask(name, self.texts[name])
-        expect("the descriptor prints another text", answer["stored"], self.ask(name, self.in_base64(name), as_descriptors=True)["stored"])
-        expect("the normalized text prints another text", self.ask(name, answer["normalized"])["normalized"], answer["normalized"])
-        expect("the stored text prints another text", self.ask(name, answer["stored"])["stored"], answer["stored"])
-        expect("the unordered text prints another text", self.ask(name, answer["unordered"])["unordered"], answer["unordered"])
+        check_same("the descriptor prints another text", answer["stored"], self.ask(name, self.in_base64(name), as_descriptors=True)["stored"])
+        check_same("the normalized text prints another text", self.ask(name, answer["normalized"])["normalized"], answer["normalized"])
+        check_same("the stored text prints another text", self.ask(name, answer["stored"])["stored"], answer["stored"])
+        check_same("the unordered text prints another text", self.ask(name, answer["unordered"])["unordered"], answer["unordered"])
         return answer
 
     def check_records(self, name: str, random: Random) -> int:
@@ -136,10 +138,11 @@ class Batch:
 
         for message, (decoded, encoded) in zip(messages, self.ask(name, self.texts[name], questions=questions)["records"]):
             position, payload = records.position(message.DESCRIPTOR), base64.b64decode(encoded)
-            expect("a record decodes to other JSON", json.loads(decoded), self.record_json(message))
-            expect("a record has another position", payload[: len(position)], position)
-            expect("a record encodes to another message", self.record_json(type(message).FromString(payload[len(position) :])), json.loads(decoded))
-            expect("a record encodes to another length", len(payload), len(position) + message.ByteSize())
+            check_same("a record decodes to other JSON", json.loads(decoded), self.record_json(message))
+            check_same("a record has another position", payload[: len(position)], position)
+            parsed = type(message).FromString(payload[len(position) :])
+            check_same("a record encodes to another message", self.record_json(parsed), json.loads(decoded))
+            check_same("a record encodes to another length", len(payload), len(position) + message.ByteSize())
         return len(messages)
 
     def record_json(self, message: Any) -> Any:
@@ -171,28 +174,26 @@ class Batch:
         return answer
 
 
-def batches(arguments: argparse.Namespace) -> Iterator[tuple[dict[str, str], list[Path]]]:
-    for folder in arguments.folder or [FILES]:
-        for path in sorted(folder.glob(arguments.only)):
-            yield {str(path.relative_to(folder)): path.read_text()}, arguments.folder or [FILES]
-    for first in range(arguments.seed, arguments.seed + arguments.count, BATCH):
-        seeds = range(first, min(first + BATCH, arguments.seed + arguments.count))
+def batches(given_folders: list[Path] | None, pattern: str, first_seed: int, count: int) -> Iterator[tuple[dict[str, str], list[Path]]]:
+    for folder in given_folders or [FILES]:
+        for path in sorted(folder.glob(pattern)):
+            yield {str(path.relative_to(folder)): path.read_text()}, given_folders or [FILES]
+    for first in range(first_seed, first_seed + count, BATCH):
+        seeds = range(first, min(first + BATCH, first_seed + count))
         packages = {seed: "" if seed % BATCH == 0 else f"p{seed}" + ["", ".shop", ".shop.v1", ".google.A"][seed % 4] for seed in seeds}
         yield {f"seed{seed}.proto": Generator(Random(seed), package).file() for seed, package in packages.items()}, [FILES]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("program", help="the example `protobuf` of highwater-schema")
-    parser.add_argument("--count", type=int, default=2000, help="generate this many files")
-    parser.add_argument("--seed", type=int, default=0, help="start with this seed")
-    parser.add_argument("--folder", type=Path, action="append", help="check the files in this folder, and look for imports there")
-    parser.add_argument("--only", default="**/*.proto", help="check only the files of a folder that match this pattern")
-    arguments = parser.parse_args()
+@pytest.mark.parametrize("count", [pytest.param(30, marks=pytest.mark.short), pytest.param(2000, marks=pytest.mark.long)])
+def test_files_and_records_agree_with_protoc_and_python(count: int, pytestconfig: pytest.Config) -> None:
+    """Checks the files in `files`, and this many generated ones."""
+    given = pytestconfig.option
+    count = count if given.count is None else given.count
+    build_our_clients()
 
     counts: Counter[str] = Counter()
-    with subprocess.Popen([arguments.program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
-        for texts, folders in batches(arguments):
+    with subprocess.Popen([DEBUG_BUILD / "examples/protobuf"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
+        for texts, folders in batches(given.folder, given.files, given.seed or 0, count):
             try:
                 differences = list(Batch(program, texts, folders).check(Random(min(texts)), counts))
             except Difference as difference:
@@ -200,8 +201,4 @@ def main() -> None:
             counts["differences"] += len(differences)
             print(*differences, sep="\n", end="\n" if differences else "", flush=True)
     print(f"{counts['files']} files and {counts['records']} records agree with protoc and Python; {counts['differences']} differences")
-    sys.exit(1 if counts["differences"] or not counts["files"] else 0)
-
-
-if __name__ == "__main__":
-    main()
+    assert counts["files"] and not counts["differences"]

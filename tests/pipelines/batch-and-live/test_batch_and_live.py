@@ -1,23 +1,25 @@
 """Sends page views while each part is killed in turn, and compares the merged view with the sent records at every look."""
 
 import json
-import os
 import random
 import shutil
-import sys
 import time
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 import topics
 import view
 from confluent_kafka import Producer
-from launcher import Node
-from support import Pipeline, Process, check, check_equal, check_page, pipeline, say
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.node import Node
+from tests.harness.pipeline import DUCKDB, PYTHON, Pipeline, add_to_path, say
+from tests.harness.process import Process
 
 HERE = Path(__file__).resolve().parent
-BATCH = [sys.executable, HERE / "batch.py", "views", "lake/views", "views.db"]
+BATCH = [PYTHON, HERE / "batch.py", "views", "lake/views", "views.db"]
 PARTITIONS = 3
 RECORDS_PER_SECOND = 1000
 PAGES = ["/", "/two\nlines", "/café", '/search?q="it\'s"', *(f"/products/{number}" for number in range(40))]
@@ -88,19 +90,22 @@ def check_archive(run: Pipeline, traffic: Traffic) -> None:
     values = [bytes.fromhex(json.loads(row)["value"] or "") for row in rows]
     check_equal("archived records", dict(enumerate(values)), dict(enumerate(value or b"" for sent in traffic.sent for value, _ in sent)))
 
-    run.check_rejected("counted already", sys.executable, HERE / "batch.py", "views", "older", "views.db")
+    run.check_rejected("counted already", PYTHON, HERE / "batch.py", "views", "older", "views.db")
     max((run.folder / "lake/views").rglob("*.parquet"), key=lambda file: file.stat().st_mtime_ns).unlink()
     run.check_rejected("cannot read the table", *BATCH)
     traffic.look()
 
 
-def main(run: Pipeline) -> str:
+@pytest.mark.long
+@pytest.mark.installs("tests/pipelines/batch-and-live/install")
+def test_the_merged_view_counts_each_record_once(run: Pipeline) -> None:
+    add_to_path(DUCKDB)
     run.highwater("topic", "create", "views", "-p", PARTITIONS)
     traffic = Traffic(run)
-    count_live = [sys.executable, HERE / "live.py", "-b", run.address, "views"]
+    count_live = [PYTHON, HERE / "live.py", "-b", run.address, "views"]
     live = run.start("live", *count_live, "views.db")
     archive = ["archive", "views", "--to", "lake/views", "--every", "300ms", "--json", "-b", run.address]
-    archiver = run.start("archive", os.environ["HIGHWATER"], *archive)
+    archiver = run.start("archive", run.binary, *archive)
     victims: list[tuple[str, Process | Node]] = [("archiver", archiver), ("live counter", live), ("broker", run.broker)]
     for name, victim in 2 * victims:
         traffic.until_archived(archiver, traffic.total + traffic.random.randrange(100, 600))
@@ -123,7 +128,7 @@ def main(run: Pipeline) -> str:
 
     say("replaying the topic through the live counter alone")
     run.call(*count_live, "replay.db", "--alone", "--until-end")
-    merged, replayed = (run.call(sys.executable, HERE / "view.py", name).splitlines() for name in ("views.db", "replay.db"))
+    merged, replayed = (run.call(PYTHON, HERE / "view.py", name).splitlines() for name in ("views.db", "replay.db"))
     check_equal("the replay", dict(enumerate(replayed)), dict(enumerate(merged)))
     replayed_views = sum(int(line.split()[0]) for line in replayed)
     check(replayed_views == traffic.total, f"the replay counted {replayed_views} of {traffic.total} views")
@@ -131,12 +136,7 @@ def main(run: Pipeline) -> str:
     check(traffic.in_batch == traffic.total, f"the batch job counted {traffic.in_batch} of {traffic.total} views")
     check_archive(run, traffic)
     topics.open_database(str(run.folder / "other.db")).close()
-    run.check_rejected("that live.py or batch.py has written", sys.executable, HERE / "view.py", "other.db")
+    run.check_rejected("that live.py or batch.py has written", PYTHON, HERE / "view.py", "other.db")
     check_page(HERE / "README.md", HERE / "schema.sql")
     looks = f"{traffic.looks} looks ({traffic.merged_looks} with both layers)"
-    return f"{traffic.total} views, 0 missing and 0 counted twice at {looks}; the replay counted {replayed_views}"
-
-
-with pipeline("batch-and-live") as started_run:
-    result = main(started_run)
-print(f"batch-and-live: {result}")
+    say(f"{traffic.total} views, 0 missing and 0 counted twice at {looks}; the replay counted {replayed_views}")

@@ -1,12 +1,10 @@
 """Changes tables of PostgreSQL and MariaDB under Debezium, kills worker, broker and mirror, and compares topics and copy."""
 
-import argparse
 import json
 import os
 import random
 import shutil
 import signal
-import sys
 import urllib.request
 from datetime import date
 from decimal import Decimal
@@ -14,10 +12,14 @@ from pathlib import Path
 from typing import Any
 
 import psycopg2
+import pytest
 import topics
-from launcher import free_port
-from mariadb_server import MariaDb
-from support import INSTALLED, JAVA, Pipeline, check, check_equal, check_page, configured, debian_environment, pipeline, say
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.pipeline import DUCKDB, INSTALLED, PYTHON, Pipeline, configured, debian_environment, say
+from tests.harness.ports import free_port
+from tests.harness.programs import JAVA
+from tests.pipelines.mariadb_server import MariaDb
 
 HERE = Path(__file__).resolve().parent
 TABLES = ["customers", "orders"]
@@ -191,11 +193,15 @@ def check_join(run: Pipeline, left: Table, right: Table) -> int:
     return sum(map(len, found))
 
 
-def main(run: Pipeline, exactly_once: bool) -> str:
+@pytest.mark.long
+@pytest.mark.installs("tests/pipelines/databases/install")
+@pytest.mark.parametrize("exactly_once", [False, True], ids=["at-least-once", "exactly-once"])
+def test_the_copy_equals_the_tables(run: Pipeline, exactly_once: bool) -> None:
+    os.environ["HIGHWATER_DUCKDB"] = str(DUCKDB)
     worker = Worker(run, exactly_once)
     tables = start_sources(run, worker)
     copy = topics.open_database(str(run.folder / "copy.db"))
-    mirror = run.start("mirror", sys.executable, HERE / "mirror.py", "-b", run.address, "copy.db", *(table.topic for table in tables))
+    mirror = run.start("mirror", PYTHON, HERE / "mirror.py", "-b", run.address, "copy.db", *(table.topic for table in tables))
 
     def caught_up(table: Table) -> bool:
         worker.check_tasks()
@@ -234,15 +240,7 @@ def main(run: Pipeline, exactly_once: bool) -> str:
     say(f"a join in highwater sql equals that of each database in all {cells} cells")
     repeated = sum(check_topic(run, table) for table in tables)
     check(not (exactly_once and repeated), f"{repeated} changes were repeated")
-    run.check_rejected("is not a change record", sys.executable, HERE / "mirror.py", "-b", run.address, "other.db", "connect-status")
+    run.check_rejected("is not a change record", PYTHON, HERE / "mirror.py", "-b", run.address, "other.db", "connect-status")
     check_page(HERE / "README.md", HERE / "worker.properties", *HERE.glob("postgresql.*"), *HERE.glob("mariadb.*"))
     rows, changes = sum(len(table.versions) for table in tables), sum(len(table.changes) for table in tables)
-    return f"{rows} rows of {len(tables)} tables equal their copy; {changes} changes in order, 0 missing, {repeated} repeated"
-
-
-parser = argparse.ArgumentParser(prog="run", description=__doc__)
-parser.add_argument("--exactly-once", action="store_true", help="let the worker use transactions, and allow no repeated change")
-arguments = parser.parse_args()
-with pipeline("databases") as started_run:
-    result = main(started_run, arguments.exactly_once)
-print(f"databases: {result}")
+    say(f"{rows} rows of {len(tables)} tables equal their copy; {changes} changes in order, 0 missing, {repeated} repeated")

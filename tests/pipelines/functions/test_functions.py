@@ -5,15 +5,18 @@ import http.client
 import json
 import os
 import sqlite3
-import sys
 from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from launcher import free_port
-from support import Pipeline, check, check_equal, check_page, pipeline, say
+import pytest
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.pipeline import INSTALLED, Pipeline, say
+from tests.harness.ports import free_port
 
 HERE = Path(__file__).resolve().parent
+PYTHON = INSTALLED / "functions/bin/python3"
 PRODUCTS = 151
 RECORDS_PER_STEP = 500
 FAILS_EVERY = 100
@@ -33,7 +36,7 @@ class Function:
         places = ["--topic", "products", "--url", f"http://127.0.0.1:{self.port}/", "--dead-letter", self.letter_topic]
         secret = json.loads(run.highwater("subscription", "create", self.name, *places, *options, "--json"))["secret"]
 
-        command = [sys.executable, "-m", "functions_framework", "--source", HERE / "main.py", "--target", target]
+        command = [PYTHON, "-m", "functions_framework", "--source", HERE / "main.py", "--target", target]
         environment = dict(os.environ, WEBHOOK_SECRET=secret, DATABASE=str(self.database), PYTHONDONTWRITEBYTECODE="1")
         self.process = run.start(self.name, *command, "--host", "127.0.0.1", "--port", self.port, env=environment)
 
@@ -105,7 +108,10 @@ def check_function(function: Function, records: dict[str, Record]) -> str:
     return f"{function.name}: {len(records) - len(letters)} done, {len(letters)} dead letters, {len(arrivals) - len(records)} repeated"
 
 
-def main(run: Pipeline) -> str:
+@pytest.mark.short
+@pytest.mark.installs("tests/pipelines/functions/install")
+def test_each_record_is_done_or_a_dead_letter(binary: str, folder: Path, cleanup: contextlib.ExitStack) -> None:
+    run = Pipeline(binary, folder, cleanup, "push.allow=127.0.0.1/32:*", nodes=3)
     assert run.cluster
     run.highwater("topic", "create", "products", "-p", 3)
     functions = [Function(run, "tag_batch", "partial=true"), Function(run, "tag_event", "format=cloudevents")]
@@ -134,9 +140,4 @@ def main(run: Pipeline) -> str:
 
     results = [check_function(function, records) for function in functions]
     check_page(HERE / "README.md", HERE / "main.py")
-    return f"{len(records)} records, each key in order; {'; '.join(results)}"
-
-
-with pipeline("functions", "push.allow=127.0.0.1/32:*", nodes=3) as started_run:
-    result = main(started_run)
-print(f"functions: {result}")
+    say(f"{len(records)} records, each key in order; {'; '.join(results)}")

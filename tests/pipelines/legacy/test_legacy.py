@@ -3,20 +3,22 @@
 import json
 import os
 import random
-import sys
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from launcher import free_port
-from mariadb_server import MariaDb
+import pytest
 from pymongo import MongoClient, ReplaceOne
-from support import INSTALLED, Pipeline, check, check_equal, check_page, pipeline, say
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.pipeline import INSTALLED, PYTHON, Pipeline, say
+from tests.harness.ports import free_port
+from tests.pipelines.mariadb_server import MariaDb
 
 HERE = Path(__file__).resolve().parent
 ROWS = 2000
 TOPICS = ["orders", "products"]
-# The driver sets all times itself, so that ties and late commits do not depend on the speed of the host.
+# The test sets all times itself, so that ties and late commits do not depend on the speed of the host.
 START = datetime(2024, 1, 1)
 
 
@@ -70,7 +72,9 @@ def compare(run: Pipeline, stores: Stores, step: str) -> int:
     return repeated
 
 
-def main(run: Pipeline) -> str:
+@pytest.mark.long
+@pytest.mark.installs("tests/pipelines/legacy/install")
+def test_the_topics_equal_their_sources(run: Pipeline) -> None:
     stores, chance = Stores(run), random.Random(1)
     stores.write(list(range(ROWS)), 0)
     stores.write([-1], None)
@@ -81,7 +85,7 @@ def main(run: Pipeline) -> str:
     ]
     for topic, script in zip(TOPICS, scripts):
         run.highwater("topic", "create", topic, "-p", 3, "-c", "cleanup.policy=compact")
-        tails.append(run.start(topic, sys.executable, *script, "-b", run.address, "shop", topic, topic, "--state", f"{topic}.json", "--every", 0.2))
+        tails.append(run.start(topic, PYTHON, *script, "-b", run.address, "shop", topic, topic, "--state", f"{topic}.json", "--every", 0.2))
     compare(run, stores, "the dump")
 
     def change(second: int) -> None:
@@ -119,7 +123,7 @@ def main(run: Pipeline) -> str:
         run.check_rejected("with --by", *one.command, "--by", "modified")
     run.check_rejected("belongs to shop.products", *tails[0].command, "--state", "products.json")
     mistyped = ["-b", run.address, "shop", "orders", "odrers", "--state", "odrers.json", "-X", "topic.metadata.propagation.max.ms=1000"]
-    run.check_rejected("create it with cleanup.policy=compact", sys.executable, *scripts[0], *mistyped)
+    run.check_rejected("create it with cleanup.policy=compact", PYTHON, *scripts[0], *mistyped)
     run.check_rejected("MONGODB_URI is not valid", "env", "MONGODB_URI=mongodb://127.0.0.1:port", *tails[1].command)
     stores.products.insert_one({"picture": "x" * 2_000_000})
     run.check_rejected("max.message.bytes", *tails[1].command, "--state", "large.json", "-X", "message.max.bytes=5000000")
@@ -128,9 +132,4 @@ def main(run: Pipeline) -> str:
     run.check_rejected("is not a date", *tails[1].command)
     check_page(HERE / "README.md", HERE / "mysql.sql")
     rows, documents = (len(stores.expected[topic]) for topic in TOPICS)
-    return f"{rows} rows and {documents} documents equal their topics; {2 * stores.versions} versions, 0 missing, {repeated} repeated"
-
-
-with pipeline("legacy") as started_run:
-    result = main(started_run)
-print(f"legacy: {result}")
+    say(f"{rows} rows and {documents} documents equal their topics; {2 * stores.versions} versions, 0 missing, {repeated} repeated")

@@ -1,13 +1,16 @@
 """Writes rotating log files under rsyslog and syslog-ng, kills broker and indexer, and checks the index and the alerts."""
 
-import sys
 import time
 from collections import defaultdict
 from pathlib import Path
 
 import index
+import pytest
 import topics
-from support import INSTALLED, Pipeline, Process, check, check_equal, check_page, configured, debian_environment, pipeline, say
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.pipeline import INSTALLED, PYTHON, Pipeline, configured, debian_environment, say
+from tests.harness.process import Process
 
 HERE = Path(__file__).resolve().parent
 ROTATIONS = 5
@@ -87,7 +90,7 @@ def plant_error(run: Pipeline, file: LogFile, alerts: Process) -> float:
 
 
 def check_searches(run: Pipeline, files: list[LogFile]) -> None:
-    search = [sys.executable, HERE / "search.py"]
+    search = [PYTHON, HERE / "search.py"]
     for _, line, phrase in UNUSUAL:
         found = {tuple(match.split("\t", 1)[1].partition(":")[2].split("\t", 1)) for match in run.call(*search, "logs.db", phrase).splitlines()}
         check(found == {(str(file.path), line) for file in files}, f"the search for {phrase} found {found!r:.500}")
@@ -95,20 +98,22 @@ def check_searches(run: Pipeline, files: list[LogFile]) -> None:
     run.check_rejected("is not valid text", *search, "logs.db", "caf\udce9")
     run.check_rejected("missing.db does not exist", *search, "missing.db", "error")
     run.check_rejected("that index.py has written", *search, "mailbox", "error")
-    run.check_rejected("not a valid topic name", sys.executable, HERE / "index.py", "-b", run.address, "my logs", "other.db")
+    run.check_rejected("not a valid topic name", PYTHON, HERE / "index.py", "-b", run.address, "my logs", "other.db")
     (run.folder / "trace").write_text("Traceback\nof Zoë", encoding="utf-16")
     run.highwater("produce", "logs", "trace", "--input", "raw")
     printed = run.wait_for("a record of two lines", lambda: run.call(*search, "logs.db", "traceback"))
     check(printed.endswith("\tTraceback\\nof Zoë\n"), f"a record of two lines in UTF-16 was printed as {printed!r}")
 
 
-def main(run: Pipeline) -> str:
+@pytest.mark.long
+@pytest.mark.installs("tests/pipelines/logs/install")
+def test_each_line_reaches_the_index(run: Pipeline) -> None:
     run.highwater("topic", "create", "logs", "-p", 3)
     files = [LogFile(run.folder / shipper / name) for shipper in ("rsyslog", "syslog-ng") for name in ("web.log", "back office.log")]
     indexed = Index(run)
     shippers = [start_rsyslog(run), start_syslog_ng(run)]
-    indexer = run.start("index", sys.executable, HERE / "index.py", "-b", run.address, "logs", "logs.db")
-    alerts = run.start("alert", sys.executable, HERE / "alert.py", "logs.db", "error", "payment failed", "--command", "cat >> mailbox")
+    indexer = run.start("index", PYTHON, HERE / "index.py", "-b", run.address, "logs", "logs.db")
+    alerts = run.start("alert", PYTHON, HERE / "alert.py", "logs.db", "error", "payment failed", "--command", "cat >> mailbox")
 
     def write(count: int = LINES_PER_WRITE) -> None:
         for file in files:
@@ -166,9 +171,4 @@ def main(run: Pipeline) -> str:
     check_searches(run, files)
     check_page(HERE / "README.md", HERE / "rsyslog.conf", HERE / "syslog-ng.conf")
     written = sum(len(file.lines) for file in files)
-    return f"{written} lines in order, 0 missing, {records - written} repeated; {len(delays)} alerts, the slowest after {max(delays):.1f} s"
-
-
-with pipeline("logs") as started_run:
-    result = main(started_run)
-print(f"logs: {result}")
+    say(f"{written} lines in order, 0 missing, {records - written} repeated; {len(delays)} alerts, the slowest after {max(delays):.1f} s")

@@ -6,7 +6,8 @@ from datetime import datetime
 from typing import NamedTuple
 
 from playwright.sync_api import Browser, Page, Route
-from support import check
+
+from tests.harness.check import check
 
 # Products and searches, with the tags that they must get.
 PRODUCTS = {

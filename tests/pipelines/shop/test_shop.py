@@ -1,5 +1,6 @@
 """Shops in Chromium while the function, a node and the archiver are killed, and compares all totals with what the visitors did."""
 
+import contextlib
 import json
 import os
 import shlex
@@ -13,10 +14,15 @@ from pathlib import Path
 from typing import Any
 from urllib.request import Request, urlopen
 
-from browser import SEARCHES, Event, LivePage, Site, Visitor
-from launcher import free_port
+import pytest
 from playwright.sync_api import sync_playwright
-from support import INSTALLED, ROOT, Pipeline, check, check_equal, check_page, configured, pipeline, say
+
+from tests.harness.check import check, check_equal, check_page
+from tests.harness.network import own_network
+from tests.harness.pipeline import DUCKDB, INSTALLED, Pipeline, add_to_path, configured, say
+from tests.harness.ports import free_port
+from tests.harness.programs import ROOT
+from tests.pipelines.shop.browser import SEARCHES, Event, LivePage, Site, Visitor
 
 HERE = Path(__file__).resolve().parent
 PAGE = ROOT / "docs/pipelines/shop.md"
@@ -51,7 +57,7 @@ class Shop:
         run.highwater(*from_page("topic create tagged"))
         self.start_function()
         archive = from_page("archive")
-        self.archiver = run.start("archiver", os.environ["HIGHWATER"], *archive, "--json", "-b", run.address)
+        self.archiver = run.start("archiver", run.binary, *archive, "--json", "-b", run.address)
 
         self.site = self.start_site()
         self.live = LivePage(self.site)
@@ -189,7 +195,14 @@ class Shop:
         return f"{events} events became {sent} records by the pages' retries and {records} by the function's, each of them once in the table"
 
 
-def main(run: Pipeline) -> str:
+@pytest.mark.long
+@pytest.mark.installs("tests/pipelines/shop/install")
+def test_all_totals_are_exact(binary: str, folder: Path, cleanup: contextlib.ExitStack) -> None:
+    if os.geteuid() == 0:
+        # Chromium aborts its requests whenever an interface comes or goes, and tests of network faults create some.
+        cleanup.enter_context(own_network())
+    add_to_path(DUCKDB)
+    run = Pipeline(binary, folder, cleanup, "push.allow=127.0.0.1/32:*", f"http.cors.origins={ORIGIN}", nodes=3)
     check_page(PAGE, HERE / "report.sql", HERE / "count.sql")
     shop = Shop(run)
     shop.lose_an_answer()
@@ -203,9 +216,4 @@ def main(run: Pipeline) -> str:
     shop.check_count()
     shop.settle()
     print(run.highwater("sql", "tagged", "--archive", "lake/tagged", input=(HERE / "report.sql").read_text()), end="")
-    return f"{result}; the report, the live count and the live page are exact"
-
-
-with pipeline("shop", "push.allow=127.0.0.1/32:*", f"http.cors.origins={ORIGIN}", nodes=3) as started_run:
-    summary = main(started_run)
-print(f"shop: {summary}")
+    say(f"{result}; the report, the live count and the live page are exact")

@@ -1,13 +1,17 @@
-"""Runs the job of each engine, kills it and the broker, and compares every result with the orders: driver.py ENGINE..."""
+"""Runs the job of each engine, kills it and the broker, and compares every result with the orders."""
 
 import re
-import sys
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from confluent_kafka import Consumer, TopicPartition
-from orders import PARTITIONS, Orders
-from support import INSTALLED, JAVA, Failure, Pipeline, check, check_equal, pipeline, say
+
+from tests.harness.check import Failure, check, check_equal
+from tests.harness.pipeline import INSTALLED, Pipeline, say
+from tests.harness.programs import JAVA
+from tests.pipelines.windows.orders import PARTITIONS, Orders
 
 HERE = Path(__file__).resolve().parent
 END = "end"
@@ -55,7 +59,7 @@ class Reader:
         return len(expected)
 
 
-class Test:
+class Job:
     """One job, its input and its output."""
 
     def __init__(self, run: Pipeline, *command: object) -> None:
@@ -123,7 +127,7 @@ class Test:
         return f"{self.input_counts()}, {windows} totals exactly once, {self.aborted()} aborted"
 
 
-class FlinkTest(Test):
+class FlinkTest(Job):
     def __init__(self, run: Pipeline, naming: str) -> None:
         self.command, self.state = [*java_job(run, "flink"), naming], run.folder / "state"
         super().__init__(run, *self.command)
@@ -167,7 +171,7 @@ def java_job(run: Pipeline, engine: str, *flags: str) -> list[str]:
 
 
 def streams(run: Pipeline) -> str:
-    test = Test(run, *java_job(run, "streams"))
+    test = Job(run, *java_job(run, "streams"))
     test.survive_kills()
     return f"{test.check_totals()}, {Reader(run, 'words').check_exactly(test.orders.word_counts())} word counts exactly once"
 
@@ -190,7 +194,7 @@ def flink(run: Pipeline) -> str:
 def spark(run: Pipeline) -> str:
     packages = "java.lang", "java.lang.invoke", "java.nio", "java.util", "sun.nio.ch", "sun.util.calendar"
     command = java_job(run, "spark", *(f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in packages))
-    test = Test(run, *command, "stream")
+    test = Job(run, *command, "stream")
     test.process_late_orders()
     test.wait_for_new_results()
     test.restart()
@@ -209,7 +213,7 @@ def spark(run: Pipeline) -> str:
 
 def beam(run: Pipeline) -> str:
     """The direct runner has its state only in memory, so the job is not killed."""
-    test = Test(run, *java_job(run, "beam"))
+    test = Job(run, *java_job(run, "beam"))
     test.process_late_orders()
     test.kill_broker()
     test.process_late_orders()
@@ -217,27 +221,30 @@ def beam(run: Pipeline) -> str:
 
 
 def quixstreams(run: Pipeline) -> str:
-    test = Test(run, INSTALLED / "quixstreams/bin/python3", HERE / "quix_totals.py", run.address, run.folder / "state")
+    test = Job(run, INSTALLED / "quixstreams/bin/python3", HERE / "quix_totals.py", run.address, run.folder / "state")
     test.survive_kills()
     return test.check_totals()
 
 
-def check_excerpts() -> None:
-    """Checks that each block of code on the page is a part of a job, apart from its indentation."""
+@pytest.mark.long
+def test_the_page_shows_the_code_of_the_jobs() -> None:
+    """Each block of code on the page is a part of a job, apart from its indentation."""
     jobs = " ".join(word for file in (*HERE.glob("*/Totals.java"), HERE / "quix_totals.py") for word in file.read_text().split())
     for block in re.findall(r"```\w+\n(.*?)```", (HERE / "README.md").read_text(), re.DOTALL):
         check(" ".join(block.split()) in jobs, f"no job has this code of README.md: copy it again\n{block}")
 
 
-def main() -> None:
-    engines = {engine.__name__: engine for engine in (streams, flink, spark, beam, quixstreams)}
-    counts = []
-    for name in sys.argv[1:]:
-        with pipeline(f"windows-{name}") as run:
-            check_excerpts()
-            counts.append(f"{name}: {engines[name](run)}")
-    print("; ".join(counts))
+# `-k` matches parts of these names, so none is a part of another.
+ENGINES = {"kafka-streams": streams, "flink": flink, "spark": spark, "beam": beam, "quixstreams": quixstreams}
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "engine",
+    [
+        pytest.param(engine, id=name, marks=pytest.mark.installs("tests/pipelines/windows/install", engine.__name__))
+        for name, engine in ENGINES.items()
+    ],
+)
+def test_the_totals_are_exact(run: Pipeline, engine: Callable[[Pipeline], str]) -> None:
+    say(engine(run))

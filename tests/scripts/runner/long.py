@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the long form of every subject, which takes hours. Run it in the background:
 
     tests/long > target/long.txt 2>&1 &
@@ -21,8 +20,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from scripts.runner.steps import ROOT, Result, Runner, Step, closing_line
-from scripts.runner.subjects import SUBJECTS, Subject
+from tests.scripts.runner.steps import ROOT, Result, Runner, Step, closing_line
+from tests.scripts.runner.subjects import SUBJECTS, Subject
 
 LOGS = ROOT / "target/long/logs"
 # Tests of brokers wait for much of their time, so several subjects keep two cores busy.
@@ -71,7 +70,7 @@ class Results:
 
 def main() -> int:
     names = [subject.name for subject in SUBJECTS]
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser("tests/long", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("subjects", nargs="*", metavar="SUBJECT", help=f"run only these: {' '.join(names)}")
     parser.add_argument("--continue", dest="continues", action="store_true", help="leave out the steps that have passed")
     given = parser.parse_args()

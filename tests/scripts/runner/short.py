@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the short form of every subject, and first installs and builds what they need. This is CI.
 
 The output of each step is in target/logs. A step that fails does not stop the others, and its output is printed at the end.
@@ -10,8 +9,8 @@ import os
 import sys
 import time
 
-from scripts.runner.steps import ROOT, Result, Runner, Step, closing_line
-from scripts.runner.subjects import SUBJECTS, Subject
+from tests.scripts.runner.steps import ROOT, Result, Runner, Step, closing_line
+from tests.scripts.runner.subjects import SUBJECTS, Subject
 
 LOGS = ROOT / "target/logs"
 # Tests of brokers wait for much of their time, so several subjects keep two cores busy.
@@ -28,7 +27,7 @@ CHECKS = {
 
 def main() -> int:
     names = [subject.name for subject in SUBJECTS if subject.short]
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser("tests/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("subjects", nargs="*", metavar="SUBJECT", help=f"run only these: {' '.join(names)}")
     wanted = parser.parse_args().subjects or names
     if unknown := set(wanted) - set(names):

@@ -14,6 +14,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 # How the commands that count their tests end.
 COUNTS = re.compile(r"(\d+) passed, (\d+) failed(?:, \d+ skipped)?")
+# How pytest ends, as in "=== 1 failed, 3 passed, 2 deselected, 1 error in 65.20s (0:01:05) ===".
+PYTEST_COUNTS = re.compile(r"=+ (\d+ .*) in [\d.]+s.* =+")
 SHOWN_CHARACTERS = 130
 
 
@@ -36,14 +38,17 @@ class Result:
     def line(self) -> str:
         verdict = "passed" if self.has_passed else "FAILED"
         times = f"clock {self.clock_seconds:4.0f} s  processor {self.processor_seconds:4.0f} s"
-        return f"{verdict}  {times}  {self.name:<14}  {self.last_line[:SHOWN_CHARACTERS]}"
+        return f"{verdict}  {times}  {self.name:<14}  {self.last_line.strip('= ')[:SHOWN_CHARACTERS]}"
 
     def counts(self) -> tuple[int, int]:
         """Returns the tests that passed and that failed. A command that does not count its tests is one test."""
-        counted = COUNTS.fullmatch(self.last_line)
-        if not counted:
-            return int(self.has_passed), int(not self.has_passed)
-        passed, failed = (int(number) for number in counted.groups())
+        if counted := COUNTS.fullmatch(self.last_line):
+            passed, failed = (int(number) for number in counted.groups())
+        elif counted := PYTEST_COUNTS.fullmatch(self.last_line):
+            passed = sum(map(int, re.findall(r"(\d+) passed", counted[1])))
+            failed = sum(map(int, re.findall(r"(\d+) (?:failed|error)", counted[1])))
+        else:
+            passed, failed = int(self.has_passed), 0
         return passed, max(failed, int(not self.has_passed))
 
 

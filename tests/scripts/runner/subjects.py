@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from tests.scripts.runner.steps import ROOT
+
 
 @dataclass(frozen=True)
 class Subject:
@@ -23,14 +25,19 @@ def same(name: str, command: str, computes: bool = False, install: str = "") -> 
     return Subject(name, [command], [command], computes=computes, install=install)
 
 
+def python(name: str, arguments: str, computes: bool = False, install: str = "") -> Subject:
+    """Returns a subject of pytest. Its short form has the tests with the mark `short`, and its long form has all."""
+    command = f"tests/pytest {arguments}"
+    return Subject(name, [f"{command} -m short"], [command], computes=computes, install=install)
+
+
 BROKER = '"${BINARY:-target/debug/highwater}"'
-PYTHON = "target/interop/venv/bin/python -B"
 SIMULATOR = "tests/scripts/shared-build optimized && target/long/highwater-sim"
 # Builds leave the processors to the tests that run beside them.
 OTHER_CHECKOUT = "nice tests/scripts/other-checkout"
 BUILD_PREVIOUS_RELEASE = f"{OTHER_CHECKOUT} tests/scripts/old-release a2328299"
-PIPELINES = ["logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
-ARCHIVE_CHECKS = "catalog changes current kafka kills minio nessie other-engines partitions schemas small-commits spark sql sql-shell values".split()
+PIPELINES = ["shop", "logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
+ARCHIVE_CHECKS = sorted(path.relative_to(ROOT) for path in ROOT.glob("tests/archive/checks/test_*.py"))
 FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
 
 # The tests that have a subject of their own. The subjects `operations`, `disks` and `units` have all others.
@@ -55,7 +62,7 @@ SUBJECTS = [
         install="tests/archive/install",
     ),
     # It waits for its clocks and for idle nodes, which takes too long for a short form.
-    Subject("age", [], ["tests/age/run"]),
+    Subject("age", [], ["tests/pytest tests/age"]),
     same("operations", f"tests/scripts/binaries {OTHER_CLUSTERS}"),
     Subject(
         "cluster",
@@ -68,18 +75,13 @@ SUBJECTS = [
         ],
     ),
     Subject("node", ["tests/scripts/binaries one_node"], ["tests/scripts/binaries one_node", "tests/client/on-kafka"]),
-    Subject(
-        "mirror",
-        ["tests/mirror/run 3.9"],
-        ["tests/mirror/run 4.4", "tests/mirror/run 3.9"],
-        install="INSTALL_ONLY=1 tests/mirror/run 3.9",
-    ),
+    python("mirror", "tests/mirror", install="tests/mirror/install 3.9"),
     Subject(
         "clients",
-        ["tests/scripts/with-broker tests/quickstart", "tests/interop/run --nodes 3"],
-        ["tests/scripts/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
+        ["tests/scripts/with-broker tests/quickstart", "tests/pytest tests/interop/test_clients.py -m short"],
+        ["tests/pytest tests/interop/test_clients.py"],
     ),
-    same("compacted", f"{PYTHON} tests/interop/compacted.py {BROKER}"),
+    python("compacted", "tests/interop/test_compacted.py -n 4"),
     Subject(
         "console",
         ["tests/console/run"],
@@ -90,8 +92,8 @@ SUBJECTS = [
     same("limits", "tests/scripts/binaries limits"),
     Subject(
         "memory",
-        [f"tests/memory/mixes {BROKER} --seeds 19"],
-        [f"tests/memory/cgroup-v2 {BROKER}", f"tests/memory/mixes {BROKER}"],
+        ["tests/pytest tests/memory -m short"],
+        [f"tests/memory/cgroup-v2 {BROKER}", "tests/pytest tests/memory"],
         runs_alone=True,
     ),
     same("agreement", "tests/scripts/binaries agreement"),
@@ -104,49 +106,21 @@ SUBJECTS = [
         [BUILD_PREVIOUS_RELEASE, f"tests/scripts/binaries --threads 1 {UPGRADE}"],
     ),
     Subject("restore", [f"tests/scripts/binaries {RESTORE}"], [f"tests/scripts/binaries --threads 1 {RESTORE}"]),
-    Subject(
-        "groups",
-        ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
-        ["tests/interop/groups/run", "tests/interop/groups/run --nodes 3 --once"],
-    ),
-    Subject(
-        "scenarios",
-        ["tests/interop/scenarios/run --events 'delete|recreate|compact' --clients 'java|librdkafka|rskafka'"],
-        ["tests/interop/scenarios/run"],
-    ),
-    Subject("share", ["tests/interop/share/run --short"], ["tests/interop/share/run"]),
-    Subject(
-        "transactions",
-        [f"{PYTHON} tests/interop/transactions.py {BROKER} 12 --seed 1 --faults kill"],
-        [f"{PYTHON} tests/interop/transactions.py {BROKER}"],
-    ),
-    Subject(
-        "connect",
-        ["tests/interop/connect/run --exactly-once"],
-        ["tests/interop/connect/run", "tests/interop/connect/run --exactly-once"],
-    ),
-    Subject(
-        "logins",
-        [f"{PYTHON} tests/interop/secure.py {BROKER}"],
-        [f"{PYTHON} tests/interop/secure.py {BROKER}", f"python3 -B tests/interop/tools.py {BROKER}"],
-    ),
-    Subject(
-        "registry",
-        ["tests/interop/registry/run --short"],
-        ["tests/interop/registry/run"],
-        install="tests/interop/registry/install --short",
-    ),
+    # Groups wait for much of their time. But with five on one core, a JVM needs more than a minute to start.
+    python("groups", "tests/interop/groups -n 3 -rP"),
+    python("scenarios", "tests/interop/scenarios"),
+    python("share", "tests/interop/share"),
+    python("transactions", "tests/interop/test_transactions.py"),
+    python("connect", "tests/interop/connect"),
+    python("logins", "tests/interop/test_logins.py tests/interop/test_tools.py"),
+    python("registry", "tests/interop/registry", install="tests/interop/registry/install --short"),
     Subject(
         "pipelines",
         ["tests/pipelines/functions/run"],
-        [
-            "tests/pipelines/databases/run --exactly-once",
-            "INSTALL_ONLY=1 tests/pipelines/shop/run && tests/console/own-network tests/pipelines/shop/run",
-            *(f"tests/pipelines/{name}/run" for name in PIPELINES),
-        ],
-        install="INSTALL_ONLY=1 tests/pipelines/functions/run",
+        [f"tests/pipelines/{name}/run" for name in PIPELINES],
+        install="tests/pipelines/functions/install",
     ),
-    Subject("archive", ["tests/archive/run minio changes current values"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
+    Subject("archive", ["tests/pytest tests/archive -m short"], [f"tests/pytest {file}" for file in ARCHIVE_CHECKS]),
     Subject(
         "bucket",
         ["tests/bucket/run", "tests/bucket/locked", "tests/bucket/azure"],
@@ -156,15 +130,20 @@ SUBJECTS = [
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
     Subject(
         "kubernetes",
-        ["tests/kubernetes/check-files"],
+        ["tests/pytest tests/kubernetes -m short"],
         [
             BUILD_PREVIOUS_RELEASE,
-            "tests/kubernetes/check-files && tests/kubernetes/run",
+            "tests/pytest tests/kubernetes -m short && tests/kubernetes/run",
         ],
         install="tests/kubernetes/install --helm",
     ),
     # The quick start for Go is compiled without a network.
-    Subject("manual", ["tests/manual/run"], [f"{OTHER_CHECKOUT} tests/manual/run"], install="go -C tests/interop/go mod download"),
+    Subject(
+        "manual",
+        ["tests/pytest tests/manual"],
+        [f"{OTHER_CHECKOUT} tests/pytest tests/manual"],
+        install="go -C tests/interop/go mod download",
+    ),
     # Packages are built from a release, which takes too long for a short form.
     Subject(
         "install",
@@ -176,7 +155,7 @@ SUBJECTS = [
         ],
     ),
     # Each long form needs a build of its own.
-    Subject("compose", ["python3 -B tests/compose/build_script.py"], ["python3 -B tests/compose/build_script.py", "nice tests/compose/run"]),
+    Subject("compose", ["tests/pytest tests/compose"], ["tests/pytest tests/compose", "nice tests/compose/run"]),
     Subject("posix", ["tests/portable/three-nodes"], ["CARGO_TARGET_DIR=$PWD/target/posix tests/portable/posix"]),
     Subject("sweep", [], [f"benches/compare/sweep {BROKER} --seed $(date +%s) --draws 40"], runs_alone=True),
     # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
@@ -207,5 +186,6 @@ SUBJECTS = [
         computes=True,
     ),
     Subject("avro", ["PAIRS=300 tests/oracles/avro/run"], ["tests/oracles/avro/run"], computes=True),
-    Subject("protobuf", ["tests/oracles/protobuf/run --count 30"], ["tests/oracles/protobuf/run"], computes=True),
+    python("runner", "tests/scripts/runner", computes=True),
+    python("protobuf", "tests/oracles/protobuf", computes=True),
 ]

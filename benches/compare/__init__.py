@@ -1,0 +1,1 @@
+"""Comparisons with Apache Kafka, NATS and a bare server."""

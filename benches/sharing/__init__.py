@@ -1,0 +1,1 @@
+"""What a greedy caller costs the others."""

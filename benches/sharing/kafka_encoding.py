@@ -1,1 +1,0 @@
-../kafka_encoding.py

@@ -1,1 +1,0 @@
-../../benches/memory_cgroup.py

@@ -1,0 +1,1 @@
+"""Archived tables, as the readers of other projects see them."""

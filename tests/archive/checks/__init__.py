@@ -1,0 +1,1 @@
+"""The tests of archived tables. Each has a network namespace of its own."""

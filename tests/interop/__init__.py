@@ -1,0 +1,1 @@
+"""Kafka clients and tools of other projects."""

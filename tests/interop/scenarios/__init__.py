@@ -1,0 +1,1 @@
+"""Running clients whose topics change."""

@@ -1,1 +1,0 @@
-../../benches/kafka_encoding.py

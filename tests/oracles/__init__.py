@@ -1,0 +1,1 @@
+"""Comparisons with the reference implementations of schema formats."""

@@ -1,0 +1,1 @@
+"""The comparison with protoc and Python's runtime for Protobuf."""

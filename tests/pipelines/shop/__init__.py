@@ -1,0 +1,1 @@
+"""The pipeline of docs/pipelines/shop.md."""

@@ -1,0 +1,1 @@
+"""Installers, builds, lints, and the runner of all subjects."""
