@@ -2,9 +2,9 @@
 
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { get, LOGGED_OUT, messageOf, Rejection, SESSION, send, setCsrfToken } from "./api";
 import { Brand, Frame } from "./frame";
 import { showHiddenCharacters } from "./hidden";
+import { get, LOGGED_OUT, messageOf, Rejection, SESSION, send, setCsrfToken } from "./request";
 import { type Session, SessionContext } from "./session";
 import { SingleSignOn } from "./sso";
 import { useTheme } from "./theme";

@@ -1,7 +1,7 @@
 // What surrounds every page: navigation, the account, and the banner of an unhealthy cluster.
 
 import { useContext, useEffect, useErrorBoundary } from "preact/hooks";
-import { type Allowed, type Health, LOGGED_OUT, messageOf, SESSION, send } from "./api";
+import type { Allowed, Health } from "./api";
 import { count } from "./format";
 import { type Loaded, useLoad } from "./load";
 import { AccessPage } from "./pages/access";
@@ -20,6 +20,7 @@ import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
 import { TransactionPage } from "./pages/transaction";
 import { TransactionsPage } from "./pages/transactions";
+import { LOGGED_OUT, messageOf, SESSION, send } from "./request";
 import { go, link, useRoute } from "./router";
 import { SchemaIdPage } from "./schemas/ids";
 import { SubjectPage } from "./schemas/subject";

@@ -1,7 +1,8 @@
 // Keeps the answer of a route up to date.
 
 import { useEffect, useState } from "preact/hooks";
-import { type Answers, CHANGED, get, messageOf, Rejection } from "./api";
+import type { Answers } from "./api";
+import { CHANGED, get, messageOf, Rejection } from "./request";
 import { type Query, queryText } from "./router";
 
 /** The last answer stays beside the error of a later request. */

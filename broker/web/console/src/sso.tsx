@@ -1,7 +1,7 @@
 // The way to the identity provider, if the node has one. The browser comes back to the same page.
 
 import { useEffect, useState } from "preact/hooks";
-import { get } from "./api";
+import { get } from "./request";
 import { queryText } from "./router";
 
 type Offer = { login_url: string | null };

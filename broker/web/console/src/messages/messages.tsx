@@ -1,8 +1,9 @@
 // The messages of a topic: a query, which is kept in the address, and what it finds.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { CHANGED, messageOf, type Partition } from "../api";
+import type { Partition } from "../api";
 import { count, duration, number, size, time } from "../format";
+import { CHANGED, messageOf } from "../request";
 import { go, link, useRoute } from "../router";
 import { useAllowed } from "../session";
 import { Choice, Field } from "../ui/form";

@@ -1,7 +1,7 @@
 // The form that writes a record.
 
 import { useState } from "preact/hooks";
-import { send } from "../api";
+import { send } from "../request";
 import { queryText } from "../router";
 import { useVersion } from "../schemas/registry";
 import { Action, Choice, Field, Form, Lines, pairsOf, type Values } from "../ui/form";

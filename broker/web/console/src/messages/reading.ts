@@ -1,7 +1,7 @@
 // A search or a live tail as state. However fast records arrive, the list is limited and is drawn a few times a second.
 
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { messageOf, Rejection } from "../api";
+import { messageOf, Rejection } from "../request";
 import { type MessageQuery, PREVIEW_BYTES, readAddress } from "./query";
 import type { KafkaRecord } from "./record";
 import { readEvents, type ServerEvent } from "./stream";

@@ -1,8 +1,8 @@
 // One record: a line that opens to its key, headers and value.
 
 import { useMemo, useState } from "preact/hooks";
-import { get, messageOf, request } from "../api";
 import { size, time, UNKNOWN } from "../format";
+import { get, messageOf, request } from "../request";
 import { link, queryText } from "../router";
 import { SchemaLink, type SchemaName } from "../schemas/ids";
 import { Icon } from "../ui/icon";

@@ -1,6 +1,6 @@
 // Reads the Server-Sent Events of a search or a live tail. `EventSource` would hide the message of a rejection.
 
-import { request } from "../api";
+import { request } from "../request";
 
 export type ServerEvent = { event: string; data?: string; id?: string };
 

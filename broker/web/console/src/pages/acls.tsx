@@ -1,9 +1,10 @@
 // ACLs: which user may do what.
 
 import { useState } from "preact/hooks";
-import { type Acl, get, send } from "../api";
+import type { Acl } from "../api";
 import { matches, words } from "../format";
 import { useLoad } from "../load";
+import { get, send } from "../request";
 import { queryText, useParameter } from "../router";
 import { Action, Choice, Field, Form, FormAction, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Notice } from "../ui/parts";

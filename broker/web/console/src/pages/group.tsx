@@ -1,8 +1,9 @@
 // One group: its lag, partitions and members. A share group also has dead letters and settings.
 
-import { type GroupDetails, type GroupPartition, type Lag, type Member, send } from "../api";
+import type { GroupDetails, GroupPartition, Lag, Member } from "../api";
 import { count, duration, number, numbered, UNKNOWN } from "../format";
 import { useLoad, useTrail } from "../load";
+import { send } from "../request";
 import { go, link } from "../router";
 import { Chart } from "../ui/chart";
 import { Action, Field, FormAction } from "../ui/form";

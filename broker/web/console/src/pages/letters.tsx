@@ -1,10 +1,11 @@
 // The dead letters of a share group or a subscription: why each record failed, and the buttons that send them again.
 
 import { useState } from "preact/hooks";
-import { type Letter, type Resent, send } from "../api";
+import type { Letter, Resent } from "../api";
 import { count, time } from "../format";
 import { useLoad } from "../load";
 import { RecordDetails } from "../messages/record";
+import { send } from "../request";
 import { link, useParameter } from "../router";
 import { Action, Choice, Form, type Values } from "../ui/form";
 import { Answer, Badge, Card, type Children, Name, Notice, Sentence, Toggle } from "../ui/parts";

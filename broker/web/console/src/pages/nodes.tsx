@@ -1,9 +1,10 @@
 // The nodes of the cluster, what can be done with them, and the moves that follow.
 
 import { useEffect, useState } from "preact/hooks";
-import { type ClusterNode, get, type Move, messageOf, send } from "../api";
+import type { ClusterNode, Move } from "../api";
 import { count, duration, numbered, size, sum, UNKNOWN } from "../format";
 import { type Loaded, useLoad, useTrail } from "../load";
+import { get, messageOf, send } from "../request";
 import { queryText } from "../router";
 import { Action, Form } from "../ui/form";
 import { Answer, Badge, Bar, Card, Heading, Name, Notice } from "../ui/parts";

@@ -1,8 +1,9 @@
 // Quotas of users, clients and addresses.
 
-import { type Quota, send } from "../api";
+import type { Quota } from "../api";
 import { size, UNKNOWN } from "../format";
 import { useLoad } from "../load";
+import { send } from "../request";
 import { Field, FormAction, type Values } from "../ui/form";
 import { Answer, Card } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";

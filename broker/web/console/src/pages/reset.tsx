@@ -1,8 +1,9 @@
 // The dialog that sets the offsets of a group or a subscription: first a preview, then exactly what the preview has shown.
 
 import { useState } from "preact/hooks";
-import { type GroupDetails, get, type NewOffset, send } from "../api";
+import type { GroupDetails, NewOffset } from "../api";
 import { count, number, UNKNOWN } from "../format";
+import { get, send } from "../request";
 import { queryText } from "../router";
 import { Choice, Field, Form, type Values } from "../ui/form";
 import { Card, Notice } from "../ui/parts";

@@ -2,9 +2,10 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { get, type Setting, send } from "../api";
+import type { Setting } from "../api";
 import { duration, matches, size } from "../format";
 import { type Loaded, useLoad } from "../load";
+import { get, send } from "../request";
 import { queryText, useParameter } from "../router";
 import { Action, Field, Form, FormAction, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Notice, Toggle } from "../ui/parts";

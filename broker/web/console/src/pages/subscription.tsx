@@ -1,9 +1,10 @@
 // One push subscription: what its partitions do, its dead letters and its settings.
 
 import { useState } from "preact/hooks";
-import { type NewSecret, type Setting, type SubscriptionDetails, type SubscriptionPartition, send } from "../api";
+import type { NewSecret, Setting, SubscriptionDetails, SubscriptionPartition } from "../api";
 import { count, duration, number, sum, time, UNKNOWN } from "../format";
 import { type Loaded, useLoad } from "../load";
+import { send } from "../request";
 import { go } from "../router";
 import { Action, Field, Form, FormAction, Lines, pairsOf } from "../ui/form";
 import { Answer, Badge, Card, Figures, Heading, Name, Notice, Sentence, Tabs } from "../ui/parts";

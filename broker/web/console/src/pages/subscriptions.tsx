@@ -1,9 +1,10 @@
 // The list of push subscriptions, and the dialog that creates one.
 
 import { useState } from "preact/hooks";
-import { type DeliveryState, type NewSecret, type Subscription, send } from "../api";
+import type { DeliveryState, NewSecret, Subscription } from "../api";
 import { duration, matches, words } from "../format";
 import { useLoad } from "../load";
+import { send } from "../request";
 import { go, useParameter } from "../router";
 import { useAllowed } from "../session";
 import { Action, Choice, Field, Form, Lines, pairsOf, type Values } from "../ui/form";

@@ -1,10 +1,11 @@
 // One topic: its messages, partitions, schemas, settings and groups.
 
-import { type Partition, send, type TopicDetails } from "../api";
+import type { Partition, TopicDetails } from "../api";
 import { count, number, size, sum } from "../format";
 import { useLoad } from "../load";
 import { Messages } from "../messages/messages";
 import { Produce } from "../messages/produce";
+import { send } from "../request";
 import { go } from "../router";
 import { useTopicSubjects } from "../schemas/registry";
 import { SubjectTable } from "../schemas/subjects";

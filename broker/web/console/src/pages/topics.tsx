@@ -1,8 +1,9 @@
 // The list of topics.
 
-import { send, type Topic } from "../api";
+import type { Topic } from "../api";
 import { count, duration, matches, size, UNKNOWN } from "../format";
 import { useLoad } from "../load";
+import { send } from "../request";
 import { go, useParameter } from "../router";
 import { useAllowed } from "../session";
 import { rateColumns, type Throughput, useThroughput } from "../throughput";

@@ -1,8 +1,9 @@
 // One transactional id: its last transaction, and what that holds up.
 
-import { send, type TransactionDetails } from "../api";
+import type { TransactionDetails } from "../api";
 import { duration, numbered } from "../format";
 import { useLoad } from "../load";
+import { send } from "../request";
 import { FormAction } from "../ui/form";
 import { Answer, Card, Figures, Heading, Name, Notice } from "../ui/parts";
 import { type Column, Table } from "../ui/table";

@@ -1,8 +1,9 @@
 // Users who log in with a password.
 
-import { send, type User } from "../api";
+import type { User } from "../api";
 import { matches } from "../format";
 import { useLoad } from "../load";
+import { send } from "../request";
 import { link, useParameter } from "../router";
 import { Field, FormAction } from "../ui/form";
 import { Answer, Card, Filter } from "../ui/parts";

@@ -1,7 +1,7 @@
 // The form that tests a new version of a subject and then registers it, or that creates a subject.
 
 import { useState } from "preact/hooks";
-import { send } from "../api";
+import { send } from "../request";
 import { go } from "../router";
 import { Choice, Field, Form, Lines, pairsOf, type Values } from "../ui/form";
 import { Notice, Sentence } from "../ui/parts";

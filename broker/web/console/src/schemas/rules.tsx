@@ -1,8 +1,8 @@
 // The config and the mode of a subject, or of a context.
 
 import { useContext, useState } from "preact/hooks";
-import { send } from "../api";
 import { useAddress } from "../load";
+import { send } from "../request";
 import { SessionContext } from "../session";
 import { Choice, Form, type Values } from "../ui/form";
 import { Answer, Notice } from "../ui/parts";

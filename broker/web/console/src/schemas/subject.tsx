@@ -1,10 +1,10 @@
 // One subject: its versions, the difference between two, the test of a new one, and its settings.
 
 import { useContext, useMemo } from "preact/hooks";
-import { send } from "../api";
 import { count, time } from "../format";
 import { useAddress, useLoad } from "../load";
 import { indented } from "../messages/json";
+import { send } from "../request";
 import { go, link, useParameter } from "../router";
 import { SessionContext } from "../session";
 import { Choice, FormAction } from "../ui/form";

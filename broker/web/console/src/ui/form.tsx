@@ -2,7 +2,8 @@
 
 import type { ComponentChildren, InputHTMLAttributes } from "preact";
 import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { messageOf, type Operations } from "../api";
+import type { Operations } from "../api";
+import { messageOf } from "../request";
 import { SessionContext, useAllowed } from "../session";
 import { Icon } from "./icon";
 import { type Children, Notice, Sentence } from "./parts";
