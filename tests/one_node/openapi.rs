@@ -133,6 +133,7 @@ impl Api {
                 "enum" => list(rule).contains(value),
                 "oneOf" => list(rule).iter().filter(|choice| self.mismatch(choice, value).is_none()).count() == 1,
                 "required" => list(rule).iter().all(|name| value.get(name.as_str().expect("a name")).is_some()),
+                "minimum" | "maximum" if value.is_null() => true,
                 "minimum" => value.as_i64() >= rule.as_i64(),
                 "maximum" => value.as_i64() <= rule.as_i64(),
                 "minItems" | "minLength" => size >= rule.as_i64(),
@@ -145,6 +146,10 @@ impl Api {
                     None => true,
                     inner => return inner,
                 },
+                "prefixItems" => {
+                    let items = value.as_array().into_iter().flatten();
+                    list(rule).iter().zip(items).all(|(schema, item)| self.mismatch(schema, item).is_none())
+                }
                 "properties" => {
                     let field = |(name, field): (&String, &Value)| match rule.get(name) {
                         Some(schema) => self.mismatch(schema, field).map(|why| format!("{name}: {why}")),

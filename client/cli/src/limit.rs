@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_client::admin::{Admin, PrefixLimit};
+use highwater_common::json::status::LimitStatus;
 use highwater_common::{prefix_limits, subscription, units};
 use highwater_protocol::limit::Amount;
 use serde_json::json;
@@ -125,7 +126,7 @@ async fn list(arguments: LimitListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let limits = listed(&admin, arguments.prefix.as_deref()).await?;
     if arguments.json {
-        return limits.iter().try_for_each(|limit| output::object(&prefix_limits::json(limit)));
+        return limits.iter().try_for_each(|limit| output::object(&LimitStatus::from(limit)));
     }
 
     let mut rows = Vec::new();

@@ -2,9 +2,10 @@
 
 use std::io::{IsTerminal, Write};
 
+use highwater_common::json::sorted;
 pub(crate) use highwater_text::terminal::{escaped, escaped_lines};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use serde_json::Value;
+use serde::Serialize;
 
 use crate::failure::Failure;
 
@@ -40,7 +41,7 @@ pub(crate) fn is_closed() -> bool {
 }
 
 /// Reports a change: with `--json` as an object, otherwise as a sentence on standard error.
-pub(crate) fn changed(is_json: bool, object: &Value, sentence: &str) -> Result<(), Failure> {
+pub(crate) fn changed(is_json: bool, object: &impl Serialize, sentence: &str) -> Result<(), Failure> {
     if is_json {
         return self::object(object);
     }
@@ -48,8 +49,9 @@ pub(crate) fn changed(is_json: bool, object: &Value, sentence: &str) -> Result<(
     Ok(())
 }
 
-/// Writes an object on one line, or indented at a terminal.
-pub(crate) fn object(object: &Value) -> Result<(), Failure> {
+/// Writes an object with sorted keys: on one line, or indented at a terminal.
+pub(crate) fn object(object: &impl Serialize) -> Result<(), Failure> {
+    let object = sorted(object);
     line(&if is_terminal() { format!("{object:#}") } else { object.to_string() })
 }
 

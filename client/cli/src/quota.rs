@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Quota, QuotaEntity};
+use highwater_client::admin::QuotaEntity;
+use highwater_common::json::status::QuotaStatus;
 use highwater_common::quota_limits;
 use serde_json::json;
 
@@ -154,10 +155,7 @@ async fn alter(
 async fn list(arguments: ListArguments) -> Result<(), Failure> {
     let quotas = arguments.connect.client().await?.admin().list_quotas().await?;
     if arguments.json {
-        for Quota { entity, limits } in &quotas {
-            output::object(&json!({ "entity": entity, "limits": limits }))?;
-        }
-        return Ok(());
+        return quotas.iter().try_for_each(|quota| output::object(&QuotaStatus::from(quota)));
     }
 
     let mut rows = Vec::new();

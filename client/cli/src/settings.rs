@@ -1,22 +1,33 @@
 //! Settings of topics and brokers as table rows and JSON.
 
 use highwater_client::admin::ConfigEntry;
-use serde_json::{Value, json};
+use highwater_common::json::status::SettingStatus;
+use serde::Serialize;
 
 /// The header of the table.
 pub(crate) const NAMES: [&str; 3] = ["SETTING", "VALUE", "SOURCE"];
 
 /// Returns one row of the table.
 pub(crate) fn row(config: &ConfigEntry) -> Vec<String> {
-    let missing = if config.is_sensitive { "(secret)" } else { "-" };
-    let value = config.value.clone().unwrap_or_else(|| missing.to_owned());
+    let value = SettingStatus::from(config).text().unwrap_or("-").to_owned();
     vec![config.name.clone(), value, config.source.to_owned()]
 }
 
-/// Returns a setting as a JSON object.
-pub(crate) fn json(config: &ConfigEntry) -> Value {
-    json!({
-        "name": config.name, "value": config.value, "source": config.source,
-        "is_default": config.is_default, "is_read_only": config.is_read_only, "is_sensitive": config.is_sensitive,
-    })
+/// A setting of a topic, a node or a group, for `--json`.
+#[derive(Serialize)]
+pub(crate) struct ConfigObject {
+    #[serde(flatten)]
+    status: SettingStatus,
+    source: &'static str,
+    is_read_only: bool,
+}
+
+/// Converts settings for `--json`.
+pub(crate) fn objects(configs: &[ConfigEntry]) -> Vec<ConfigObject> {
+    let object = |config: &ConfigEntry| ConfigObject {
+        status: config.into(),
+        source: config.source,
+        is_read_only: config.is_read_only,
+    };
+    configs.iter().map(object).collect()
 }

@@ -1,7 +1,8 @@
 //! `highwater whoami`: shows who this command is at the cluster, its groups and its rights.
 
 use highwater_client::Kind;
-use serde_json::{Value, json};
+use highwater_common::json::status::IdentityStatus;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -17,6 +18,15 @@ pub struct WhoamiArguments {
     json: bool,
 }
 
+/// The output of `whoami --json`.
+#[derive(Serialize)]
+struct IdentityObject<'a> {
+    #[serde(flatten)]
+    status: IdentityStatus,
+    name: Option<&'a str>,
+    acls: Vec<acl::AclObject<'a>>,
+}
+
 /// Runs `whoami`.
 pub(crate) async fn run(arguments: WhoamiArguments) -> Result<(), Failure> {
     let identity = match arguments.connect.client().await?.admin().describe_identity().await {
@@ -26,11 +36,8 @@ pub(crate) async fn run(arguments: WhoamiArguments) -> Result<(), Failure> {
         identity => identity?,
     };
     if arguments.json {
-        let acls: Vec<Value> = identity.acls.iter().map(acl::object).collect();
-        return output::object(&json!({
-            "principal": identity.principal, "name": identity.name, "groups": identity.groups,
-            "has_all_groups": identity.has_all_groups, "may_do_everything": identity.may_do_everything, "acls": acls,
-        }));
+        let acls = identity.acls.iter().map(acl::object).collect();
+        return output::object(&IdentityObject { status: (&identity).into(), name: identity.name.as_deref(), acls });
     }
 
     let line = |text: String| output::line(&output::escaped(&text));

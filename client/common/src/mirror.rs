@@ -66,7 +66,9 @@ impl serde::Serialize for MirrorState {
 
 /// The partitions of some topics, taken together.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Progress {
+    #[cfg_attr(test, schemars(with = "String"))]
     pub state: MirrorState,
     /// The offsets that are not copied yet, unless that is unknown for a partition.
     pub lag: Option<i64>,

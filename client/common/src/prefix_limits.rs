@@ -1,8 +1,6 @@
 //! The limits of a prefix, as people write and read them.
 
-use highwater_client::admin::PrefixLimit;
 use highwater_protocol::limit::{Amount, Fullness};
-use serde_json::{Value, json};
 
 use crate::units;
 
@@ -42,16 +40,6 @@ pub fn with_units(name: &str, value: &str) -> String {
     };
     let ends = value.split("..").map(|end| with_unit(end, &units).unwrap_or_else(|| end.to_owned()));
     ends.collect::<Vec<_>>().join("..")
-}
-
-/// Returns a limit as a JSON object.
-pub fn json(limit: &PrefixLimit) -> Value {
-    let PrefixLimit { prefix, name, value, used, topics_outside, .. } = limit;
-    let max = Amount::from_name(name).and_then(|_| value.parse::<u64>().ok());
-    json!({
-        "prefix": prefix, "name": name, "value": with_units(name, value), "max": max, "used": used,
-        "topics_outside": topics_outside,
-    })
 }
 
 /// Returns what to do about an amount that is near its limit or at it. Partitions do not grow by themselves, and have none.

@@ -24,6 +24,7 @@ pub struct Remote {
 
 /// The bucket of a cluster in figures.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Bucket"))]
 pub struct BucketSummary {
     /// The different values of `remote.bucket`. There should be one.
     pub urls: Vec<String>,

@@ -2,10 +2,11 @@
 
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { Session } from "./api";
 import { Brand, Frame } from "./frame";
 import { showHiddenCharacters } from "./hidden";
 import { get, LOGGED_OUT, messageOf, Rejection, SESSION, send, setCsrfToken } from "./request";
-import { type Session, SessionContext } from "./session";
+import { SessionContext } from "./session";
 import { SingleSignOn } from "./sso";
 import { useTheme } from "./theme";
 import { Field, Form } from "./ui/form";

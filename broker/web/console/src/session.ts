@@ -2,9 +2,7 @@
 
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Allowed, Operations } from "./api";
-
-export type Session = { user: string; name?: string; logged_in: boolean; may_change: boolean; csrf: string | null };
+import type { Allowed, Operations, Session } from "./api";
 
 export const SessionContext = createContext<Session>({ user: "", logged_in: false, may_change: false, csrf: null });
 

@@ -1,15 +1,14 @@
 // The way to the identity provider, if the node has one. The browser comes back to the same page.
 
 import { useEffect, useState } from "preact/hooks";
+import type { SignOnOffer } from "./api";
 import { get } from "./request";
 import { queryText } from "./router";
-
-type Offer = { login_url: string | null };
 
 export function SingleSignOn() {
   const [address, setAddress] = useState<string | null>(null);
   useEffect(() => {
-    get<Offer>("../v1/sso").then(
+    get<SignOnOffer>("../v1/sso").then(
       ({ login_url }) => setAddress(login_url),
       () => setAddress(null),
     );

@@ -4,13 +4,14 @@ use axum::http::header::RETRY_AFTER;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use highwater_client::Kind;
+use highwater_common::json::api::{ErrorBody, Failure};
 use highwater_common::json::http::ParseError;
 use highwater_protocol::error_code::ErrorCode;
-use serde::ser::{Serialize, SerializeStruct, Serializer};
+use serde::{Serialize, Serializer};
 
 use super::extract::Json;
 
-/// Why a request fails. As JSON it is `{"error":NAME,"message":…}`.
+/// Why a request fails. As JSON it is an [`ErrorBody`].
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct HttpError {
@@ -48,6 +49,16 @@ impl HttpError {
     /// A request that has to wait until others have ended.
     pub(super) fn busy(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::ThrottlingQuotaExceeded, message)
+    }
+
+    /// Returns the fields that describe this error in a response.
+    pub(super) fn body(&self) -> ErrorBody {
+        ErrorBody { error: self.code.name(), message: self.message.clone() }
+    }
+
+    /// Returns the data of the event with which this error ends a stream.
+    pub(super) fn end_of_stream(&self) -> Failure {
+        Failure { error: self.body(), topic: None, partition: None }
     }
 }
 
@@ -108,10 +119,7 @@ impl From<ParseError> for HttpError {
 
 impl Serialize for HttpError {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let mut object = to.serialize_struct("HttpError", 2)?;
-        object.serialize_field("error", self.code.name())?;
-        object.serialize_field("message", &self.message)?;
-        object.end()
+        self.body().serialize(to)
     }
 }
 

@@ -11,8 +11,9 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use highwater_common::json::sorted;
 use highwater_services::base::sharing::Permit;
-use serde_json::Value;
+use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::caller::Caller;
@@ -46,7 +47,7 @@ pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Respons
     }
 
     let mut events = EventBuffer(format!("retry: {RETRY_MS}\n").into_bytes());
-    events.named("failure", &serde_json::json!(error));
+    events.named("failure", &error.end_of_stream());
     // By the standard, an event without an id on a new connection makes the reader forget its id.
     if let Some(id) = &last_id {
         events.id(id);
@@ -67,8 +68,8 @@ impl EventBuffer {
         self.0.extend(b"\n\n");
     }
 
-    pub(super) fn named(&mut self, name: &str, data: &Value) {
-        self.0.extend(format!("event: {name}\ndata: {data}\n\n").bytes());
+    pub(super) fn named(&mut self, name: &str, data: &impl Serialize) {
+        self.0.extend(format!("event: {name}\ndata: {}\n\n", sorted(data)).bytes());
     }
 
     /// Gives the last event an id, which a reader sends when it reconnects. Without an event, the id is a block of its own, which
@@ -166,7 +167,7 @@ impl EventStream {
         };
         if let Err(error) = outcome {
             let mut last = EventBuffer::default();
-            last.named("failure", &serde_json::json!(error));
+            last.named("failure", &error.end_of_stream());
             drop(self.queue.send((last.0.into(), None)));
         }
     }

@@ -12,11 +12,12 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use highwater_common::json::serialize_sorted;
 use highwater_protocol::error_code::ErrorCode;
 use http_body_util::BodyExt;
 use percent_encoding::percent_decode_str;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Serialize, Serializer};
 
 use super::Port;
 use super::body::too_large;
@@ -207,5 +208,14 @@ impl<T: Serialize> IntoResponse for Json<T> {
         let mut body = serde_json::to_vec(&self.0).expect("responses have only text as keys");
         body.push(b'\n');
         ([(CONTENT_TYPE, "application/json")], body).into_response()
+    }
+}
+
+/// The body of a response whose keys are written in alphabetical order.
+pub(crate) struct Sorted<T>(pub(crate) T);
+
+impl<T: Serialize> Serialize for Sorted<T> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        serialize_sorted(&self.0, to)
     }
 }

@@ -44,6 +44,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router, middleware};
 use futures_util::future::BoxFuture;
+use highwater_common::json::api::ClusterId;
+use highwater_common::json::sorted;
 use highwater_common::wording::count;
 use highwater_kafka::api::leaders::leaderless::leaderless_reason;
 use highwater_kafka::peer::PeerPort;
@@ -214,7 +216,7 @@ async fn metrics(
 /// Answers as Confluent's servers do. By this, a client makes sure that it has found the right port before it sends a password.
 async fn cluster_id(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let id = started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?.image().cluster_id.to_string();
-    let body = serde_json::json!({ "id": id, "scope": { "path": [], "clusters": { "kafka-cluster": id } } });
+    let body = sorted(&ClusterId::new(id));
     Ok(([(CONTENT_TYPE, "application/json")], body.to_string()))
 }
 

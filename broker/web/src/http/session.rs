@@ -3,33 +3,29 @@
 use axum::extract::{FromRequest, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
+use highwater_common::json::api::Session;
 use serde::Deserialize;
-use serde_json::{Value, json};
 
 use super::caller::{Caller, check_for_login};
 use super::cookie::Cookie;
 use super::error::HttpError;
-use super::extract::Json;
+use super::extract::{Json, Sorted};
 use super::login::{HttpLogin, Secret};
 use super::{Port, browser};
 
 /// `GET`: says who the caller is.
-pub(super) async fn describe(caller: Caller) -> Json<Value> {
-    let mut description = json!({
-        "user": caller.name(),
-        "logged_in": caller.login.is_some(),
-        "may_change": caller.may_change(),
-        "csrf": caller.browser.as_ref().map(|session| session.csrf()),
-    });
-    if let Some(name) = &caller.session.name {
-        description["name"] = json!(name);
-    }
-    let groups = &caller.session.token_groups;
-    if caller.shell.config.sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some()) {
-        description["token_groups"] = json!(*groups.names);
-        description["has_all_groups"] = json!(!groups.is_incomplete);
-    }
-    Json(description)
+pub(super) async fn describe(caller: Caller) -> Json<Sorted<Session>> {
+    let has_groups_claim = caller.shell.config.sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some());
+    let groups = has_groups_claim.then_some(&caller.session.token_groups);
+    Json(Sorted(Session {
+        user: caller.name().to_owned(),
+        logged_in: caller.login.is_some(),
+        may_change: caller.may_change(),
+        name: caller.session.name.clone(),
+        token_groups: groups.map(|groups| groups.names.iter().cloned().collect()),
+        has_all_groups: groups.map(|groups| !groups.is_incomplete),
+        csrf: caller.browser.as_ref().map(|session| session.csrf()),
+    }))
 }
 
 #[derive(Deserialize)]

@@ -8,6 +8,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use highwater_common::json::api::Ticket;
+use highwater_common::json::sorted;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -16,12 +18,11 @@ use highwater_services::security::access::Resource;
 use highwater_services::shell::Shell;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use subtle::ConstantTimeEq;
 
 use super::caller::{Caller, check_for_login};
 use super::error::HttpError;
-use super::extract::{Json, Query};
+use super::extract::{Json, Query, Sorted};
 use super::limits::{HTTP_SESSION_TIME, TICKET_BYTES, TICKET_TOPICS};
 use super::login::{HttpLogin, password_stamp};
 use super::{Port, browser};
@@ -51,7 +52,10 @@ pub(super) struct TicketRequest {
 }
 
 /// `POST`: issues a ticket.
-pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -> Result<Json<Value>, HttpError> {
+pub(super) async fn create(
+    caller: Caller,
+    Json(request): Json<TicketRequest>,
+) -> Result<Json<Sorted<Ticket>>, HttpError> {
     let shell = &caller.shell;
     let topics = request.topics;
     let seconds = request.seconds.unwrap_or(DEFAULT_SECONDS);
@@ -86,7 +90,7 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
         groups: login.token_groups.names.iter().cloned().collect(),
         has_all_groups: !login.token_groups.is_incomplete,
     };
-    let text = URL_SAFE_NO_PAD.encode(json!(claims).to_string());
+    let text = URL_SAFE_NO_PAD.encode(sorted(&claims).to_string());
     let ticket = format!("{text}.{}", signature(shell, &login.stamp, &text)?);
     if ticket.len() > TICKET_BYTES {
         return Err(HttpError::invalid(format!(
@@ -94,7 +98,7 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
             ticket.len()
         )));
     }
-    Ok(Json(json!({ "ticket": ticket, "expires": claims.ends_ms })))
+    Ok(Json(Sorted(Ticket { ticket, expires: claims.ends_ms })))
 }
 
 /// Signs the claims together with the user's password, so that the ticket ends with it.

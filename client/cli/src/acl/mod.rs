@@ -9,7 +9,7 @@ mod why;
 use highwater_client::admin::{Acl, Admin, Operation, Permission, WILDCARD};
 use highwater_client::suggestion;
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP};
-use serde_json::{Value, json};
+use serde::Serialize;
 
 pub(crate) use list::print_table;
 pub(crate) use membership::user_groups;
@@ -50,17 +50,29 @@ pub(crate) async fn run(verb: AclVerb) -> Result<(), Failure> {
     }
 }
 
-/// Returns the JSON object of an ACL.
-pub(crate) fn object(acl: &Acl) -> Value {
-    json!({
-        "permission": acl.permission.name(),
-        "principal": acl.principal,
-        "operation": acl.operation.name(),
-        "resource_type": acl.resource_type.name(),
-        "resource": acl.resource_name,
-        "pattern": acl.pattern_type.name(),
-        "host": acl.host,
-    })
+/// An ACL, for `--json`.
+#[derive(Serialize)]
+pub(crate) struct AclObject<'a> {
+    permission: &'static str,
+    principal: &'a str,
+    operation: &'static str,
+    resource_type: &'static str,
+    resource: &'a str,
+    pattern: &'static str,
+    host: &'a str,
+}
+
+/// Converts an ACL for `--json`.
+pub(crate) fn object(acl: &Acl) -> AclObject<'_> {
+    AclObject {
+        permission: acl.permission.name(),
+        principal: &acl.principal,
+        operation: acl.operation.name(),
+        resource_type: acl.resource_type.name(),
+        resource: &acl.resource_name,
+        pattern: acl.pattern_type.name(),
+        host: &acl.host,
+    }
 }
 
 /// Says what an ACL means.

@@ -9,7 +9,7 @@ use highwater_common::silence::ANSWER_TIMEOUT;
 use highwater_common::token_denials::depends_on_tokens;
 use highwater_protocol::acl_host::parse_address;
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP, TokenGroups};
-use serde_json::json;
+use serde::Serialize;
 use tokio::time::timeout;
 
 use super::membership::Membership;
@@ -45,6 +45,21 @@ fn address(text: &str) -> Result<IpAddr, String> {
     parse_address(text).ok_or_else(|| "write the IP address of one client".to_owned())
 }
 
+/// A decision in `acl why --json`.
+#[derive(Serialize)]
+struct DecisionObject<'a> {
+    principal: String,
+    operation: &'static str,
+    resource_type: &'static str,
+    resource: &'a str,
+    allowed: bool,
+    /// The ACL that decides, if one does.
+    acl: Option<super::AclObject<'a>>,
+    /// Why the user is in the group that the ACL names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    membership: Option<&'a str>,
+}
+
 /// Runs `acl why`.
 pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
     let pairs = arguments.access.pairs()?;
@@ -54,15 +69,15 @@ pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
     for (operation, resource) in pairs {
         let decision = decide(&admin, &arguments.access.user, &token, arguments.host, operation, resource).await?;
         if arguments.json {
-            let mut object = json!({
-                "principal": terms::principal(&arguments.access.user), "operation": operation.name(),
-                "resource_type": resource.kind.name(), "resource": resource.name,
-                "allowed": decision.is_allowed(), "acl": decision.acl.as_ref().map(super::object),
-            });
-            if let Some(membership) = &decision.membership {
-                object["membership"] = json!(membership);
-            }
-            output::object(&object)?;
+            output::object(&DecisionObject {
+                principal: terms::principal(&arguments.access.user),
+                operation: operation.name(),
+                resource_type: resource.kind.name(),
+                resource: &resource.name,
+                allowed: decision.is_allowed(),
+                acl: decision.acl.as_ref().map(super::object),
+                membership: decision.membership.as_deref(),
+            })?;
         } else {
             output::line(&output::escaped(&decision.explain(&arguments.access.user, operation, resource)))?;
         }

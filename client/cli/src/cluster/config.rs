@@ -2,7 +2,7 @@
 
 use highwater_client::admin::ConfigResource;
 use highwater_common::{silence, units};
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use super::reconfigure::{BrokerChanges, Brokers};
 use crate::connect::Connect;
@@ -33,6 +33,13 @@ pub struct ConfigArguments {
     json: bool,
 }
 
+/// The settings of one node in `cluster config --json`.
+#[derive(Serialize)]
+struct NodeSettings {
+    broker: i32,
+    configs: Vec<settings::ConfigObject>,
+}
+
 /// Runs `cluster config`.
 pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
@@ -60,8 +67,7 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
         let mut configs = admin.describe_configs(&ConfigResource::Broker(broker), None, false).await?;
         configs.retain(|config| arguments.all || !config.is_default);
         if arguments.json {
-            let configs: Vec<Value> = configs.iter().map(settings::json).collect();
-            output::object(&json!({ "broker": broker, "configs": configs }))?;
+            output::object(&NodeSettings { broker, configs: settings::objects(&configs) })?;
         }
         rows.extend(configs.iter().map(|config| [vec![broker.to_string()], settings::row(config)].concat()));
     }

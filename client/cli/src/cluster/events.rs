@@ -1,12 +1,14 @@
 //! `cluster events`: shows what happened in a cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::admin::{Event, EventLevel, EventQuery};
+use highwater_common::json::sorted;
+use highwater_common::json::status::EventStatus;
 use highwater_common::{position, units, wording};
 use jiff::Timestamp;
-use serde_json::{Map, Value, json};
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -51,7 +53,7 @@ pub(super) async fn run(arguments: EventsArguments) -> Result<(), Failure> {
     let mut reported = BTreeSet::new();
     loop {
         for event in &found.events {
-            output::line(&if arguments.json { object(event).to_string() } else { line(event) })?;
+            output::line(&if arguments.json { sorted(&object(event)).to_string() } else { line(event) })?;
         }
         for (node, error) in found.unanswered.iter().filter(|(node, _)| !reported.contains(*node)) {
             eprintln!("the events of node {node} are missing: {error}");
@@ -103,10 +105,17 @@ fn line(event: &Event) -> String {
     output::escaped(&format!("{}  {:<5}  {nodes:<8}  {}{fields}", time(event), event.level.name(), event.message))
 }
 
-fn object(event: &Event) -> Value {
-    let fields: Map<String, Value> = event.fields.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
-    json!({
-        "time": time(event), "timestamp": event.timestamp_ms, "nodes": event.nodes, "level": event.level.name(),
-        "message": event.message, "fields": fields,
-    })
+/// An event in `cluster events --json`.
+#[derive(Serialize)]
+struct EventObject {
+    time: String,
+    timestamp: i64,
+    #[serde(flatten)]
+    status: EventStatus,
+    fields: BTreeMap<String, String>,
+}
+
+fn object(event: &Event) -> EventObject {
+    let fields = event.fields.iter().cloned().collect();
+    EventObject { time: time(event), timestamp: event.timestamp_ms, status: event.into(), fields }
 }

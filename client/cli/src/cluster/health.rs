@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use highwater_common::health::{self, Health};
 use highwater_common::{units, wording};
 use highwater_protocol::node_fault::HEALTH_CLIENT_ID;
-use serde_json::json;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -26,6 +26,15 @@ pub struct HealthArguments {
     json: bool,
 }
 
+/// The output of `cluster health --json`.
+#[derive(Serialize)]
+struct HealthObject<'a> {
+    is_healthy: bool,
+    /// One line for each problem.
+    troubles: &'a [String],
+    warnings: &'a [String],
+}
+
 /// Runs `cluster health`.
 pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
     let started = Instant::now();
@@ -37,7 +46,7 @@ pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
     let problems: Vec<String> = health.problems.iter().map(ToString::to_string).collect();
     if arguments.json {
         let is_healthy = problems.is_empty();
-        output::object(&json!({ "is_healthy": is_healthy, "troubles": problems, "warnings": health.warnings }))?;
+        output::object(&HealthObject { is_healthy, troubles: &problems, warnings: &health.warnings })?;
     } else {
         output::line(&if problems.is_empty() { "healthy".to_owned() } else { problems.join("\n") })?;
         health.warnings.iter().for_each(|warning| eprintln!("{warning}"));

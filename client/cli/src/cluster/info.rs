@@ -1,14 +1,43 @@
 //! `cluster info`: shows the cluster's id, bucket, brokers and features.
 
+use std::collections::BTreeMap;
+
 use highwater_client::Broker;
 use highwater_client::admin::Feature;
 use highwater_common::remote::Remote;
 use highwater_common::silence;
-use serde_json::{Map, json};
+use serde::Serialize;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
 use crate::output;
+
+/// The output of `cluster info --json`.
+#[derive(Serialize)]
+struct ClusterObject<'a> {
+    cluster_id: &'a str,
+    controller: i32,
+    buckets: &'a [String],
+    brokers: Vec<BrokerObject<'a>>,
+    features: BTreeMap<&'a str, FeatureObject>,
+}
+
+#[derive(Serialize)]
+struct BrokerObject<'a> {
+    id: i32,
+    host: &'a str,
+    port: i32,
+    rack: Option<&'a str>,
+    state: &'static str,
+    is_fenced: bool,
+}
+
+#[derive(Serialize)]
+struct FeatureObject {
+    level: i16,
+    lowest: i16,
+    highest: i16,
+}
 
 /// Runs `cluster info`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
@@ -26,21 +55,28 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     if arguments.json {
         let mut brokers = Vec::new();
         for broker in &cluster.brokers {
-            brokers.push(json!({
-                "id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack,
-                "state": state(broker), "is_fenced": cluster.fenced.contains(&broker.id),
-            }));
+            brokers.push(BrokerObject {
+                id: broker.id,
+                host: &broker.host,
+                port: broker.port,
+                rack: broker.rack.as_deref(),
+                state: state(broker),
+                is_fenced: cluster.fenced.contains(&broker.id),
+            });
         }
 
-        let mut levels = Map::new();
-        for (name, Feature { level, lowest, highest }) in &features {
-            levels.insert(name.clone(), json!({ "level": level, "lowest": lowest, "highest": highest }));
+        let mut levels = BTreeMap::new();
+        for (name, &Feature { level, lowest, highest }) in &features {
+            levels.insert(name.as_str(), FeatureObject { level, lowest, highest });
         }
 
-        return output::object(&json!({
-            "cluster_id": cluster.cluster_id, "controller": cluster.controller, "buckets": buckets,
-            "brokers": brokers, "features": levels,
-        }));
+        return output::object(&ClusterObject {
+            cluster_id: &cluster.cluster_id,
+            controller: cluster.controller,
+            buckets: &buckets,
+            brokers,
+            features: levels,
+        });
     }
 
     output::line(&format!("cluster {}", cluster.cluster_id))?;

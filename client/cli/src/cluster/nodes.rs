@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use highwater_client::admin::NodeStatus;
 use highwater_client::{Broker, Partition};
+use highwater_common::json::status::NodeReport;
 use highwater_common::units;
-use serde_json::json;
+use serde::Serialize;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
@@ -22,6 +23,22 @@ struct Node<'a> {
     is_fenced: bool,
     leads: usize,
     replicas: usize,
+}
+
+/// A node in `cluster nodes --json`.
+#[derive(Serialize)]
+struct NodeObject<'a> {
+    id: i32,
+    address: Option<String>,
+    rack: Option<&'a str>,
+    state: &'static str,
+    leads: usize,
+    replicas: usize,
+    mode: Option<&'static str>,
+    peer_address: Option<&'a str>,
+    is_voter: Option<bool>,
+    #[serde(flatten)]
+    report: NodeReport,
 }
 
 /// Runs `cluster nodes`.
@@ -65,22 +82,20 @@ impl Node<'_> {
         if self.is_silent || self.is_fenced { "silent" } else { "alive" }
     }
 
-    fn object(&self) -> serde_json::Value {
-        let Self { id, broker, status, leads, replicas, .. } = self;
-        json!({
-            "id": id,
-            "address": broker.map(Broker::address),
-            "rack": broker.and_then(|broker| broker.rack.as_ref()),
-            "state": if self.is_fenced { "fenced" } else { self.state() },
-            "leads": leads,
-            "replicas": replicas,
-            "mode": status.map(|status| status.mode.name()),
-            "peer_address": status.and_then(|status| status.peer_address.as_ref()),
-            "release": status.and_then(|status| status.release.as_ref()),
-            "is_voter": status.map(|status| status.is_voter),
-            "log_bytes": status.and_then(|status| status.log_bytes),
-            "free_bytes": status.and_then(|status| status.free_bytes),
-        })
+    fn object(&self) -> NodeObject<'_> {
+        let Self { id, broker, status, leads, replicas, .. } = *self;
+        NodeObject {
+            id,
+            address: broker.map(Broker::address),
+            rack: broker.and_then(|broker| broker.rack.as_deref()),
+            state: if self.is_fenced { "fenced" } else { self.state() },
+            leads,
+            replicas,
+            mode: status.map(|status| status.mode.name()),
+            peer_address: status.and_then(|status| status.peer_address.as_deref()),
+            is_voter: status.map(|status| status.is_voter),
+            report: status.map(NodeReport::from).unwrap_or_default(),
+        }
     }
 
     fn row(&self) -> Vec<String> {

@@ -6,8 +6,10 @@ use std::time::{Duration, Instant};
 
 use highwater_client::Topic;
 use highwater_client::admin::{Admin, NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
+use highwater_common::json::status::MoveStatus;
 use highwater_common::{units, wording};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::json;
 
 use super::leaderships::{self, Awaited};
 use super::waiting::until;
@@ -415,11 +417,7 @@ impl Options {
 
     fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {
         let bytes: i64 = moves.iter().map(|moving| moving.bytes).sum();
-        let objects: Vec<Value> = moves.iter().map(move_object).collect();
-        let mut report = json!({ "result": result, "bytes": bytes, "moves": objects });
-        if let Some(node) = node {
-            report["node"] = node.into();
-        }
+        let report = MoveReport { result, bytes, moves: moves.iter().map(Into::into).collect(), node };
         output::changed(self.json, &report, sentence)
     }
 
@@ -433,12 +431,15 @@ impl Options {
 
 const MOVE_COLUMNS: [&str; 5] = ["TOPIC", "PARTITION", "FROM", "TO", "SIZE"];
 
-fn move_object(moving: &PartitionMove) -> Value {
-    json!({
-        "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from,
-        "to": moving.to, "bytes": moving.bytes, "bytes_left": moving.bytes_left,
-        "is_running": moving.is_running, "obstacle": moving.obstacle,
-    })
+/// The moves that a command has planned, started or finished, for `--json`.
+#[derive(Serialize)]
+struct MoveReport<'a> {
+    result: &'a str,
+    bytes: i64,
+    moves: Vec<MoveStatus>,
+    /// The node that the command is about, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<i32>,
 }
 
 fn move_row(moving: &PartitionMove) -> Vec<String> {

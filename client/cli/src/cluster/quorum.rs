@@ -2,11 +2,30 @@
 
 use highwater_client::admin::{Quorum, QuorumMember};
 use highwater_common::silence;
-use serde_json::json;
+use serde::Serialize;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
 use crate::{now_ms, output};
+
+/// The output of `cluster quorum --json`.
+#[derive(Serialize)]
+struct QuorumObject {
+    leader: i32,
+    epoch: i32,
+    high_watermark: i64,
+    members: Vec<QuorumMemberObject>,
+}
+
+#[derive(Serialize)]
+struct QuorumMemberObject {
+    broker: i32,
+    role: &'static str,
+    log_end: i64,
+    lag: i64,
+    heard_at: i64,
+    state: &'static str,
+}
 
 /// Runs `cluster quorum`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
@@ -20,19 +39,17 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     if arguments.json {
         let mut members = Vec::new();
         for member in &quorum.members {
-            members.push(json!({
-                "broker": member.broker,
-                "role": role(&quorum, member),
-                "log_end": member.log_end,
-                "lag": lag(&quorum, member),
-                "heard_at": member.heard_at,
-                "state": state(member),
-            }));
+            members.push(QuorumMemberObject {
+                broker: member.broker,
+                role: role(&quorum, member),
+                log_end: member.log_end,
+                lag: lag(&quorum, member),
+                heard_at: member.heard_at,
+                state: state(member),
+            });
         }
-        return output::object(&json!({
-            "leader": quorum.leader, "epoch": quorum.epoch, "high_watermark": quorum.high_watermark,
-            "members": members,
-        }));
+        let Quorum { leader, epoch, high_watermark, .. } = quorum;
+        return output::object(&QuorumObject { leader, epoch, high_watermark, members });
     }
 
     let now = now_ms();

@@ -1,6 +1,6 @@
 //! `group config`: shows the settings of a group.
 
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -23,6 +23,13 @@ pub struct ConfigArguments {
     json: bool,
 }
 
+/// The output of `group config --json`.
+#[derive(Serialize)]
+struct GroupSettings<'a> {
+    group: &'a str,
+    configs: Vec<settings::ConfigObject>,
+}
+
 /// Runs `group config`.
 pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let group = arguments.group.get();
@@ -30,8 +37,7 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     configs.retain(|config| arguments.all || SettingSource::of(config) == SettingSource::Group);
     configs.sort_by(|left, right| left.name.cmp(&right.name));
     if arguments.json {
-        let configs: Vec<Value> = configs.iter().map(settings::json).collect();
-        return output::object(&json!({ "group": group, "configs": configs }));
+        return output::object(&GroupSettings { group, configs: settings::objects(&configs) });
     }
     output::table(&settings::NAMES, &configs.iter().map(settings::row).collect::<Vec<_>>())
 }

@@ -1,6 +1,10 @@
 //! `group describe`: shows the members of a group and their partitions.
 
-use serde_json::json;
+use std::collections::BTreeMap;
+
+use highwater_client::admin::{GroupDescription, MemberDescription};
+use highwater_common::json::status::{GroupStatus, MemberStatus};
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -19,29 +23,64 @@ pub struct DescribeArguments {
     json: bool,
 }
 
+/// The output of `group describe --json`.
+#[derive(Serialize)]
+struct GroupObject<'a> {
+    group: &'a str,
+    #[serde(flatten)]
+    status: GroupStatus,
+    r#type: &'a str,
+    protocol_type: &'a str,
+    protocol: &'a str,
+    epoch: Option<i32>,
+    assignment_epoch: Option<i32>,
+    members: Vec<MemberObject<'a>>,
+}
+
+impl<'a> From<&'a GroupDescription> for GroupObject<'a> {
+    fn from(group: &'a GroupDescription) -> Self {
+        let (epoch, assignment_epoch) = group.epochs.unzip();
+        Self {
+            group: &group.group,
+            status: group.into(),
+            r#type: &group.kind,
+            protocol_type: &group.protocol_type,
+            protocol: &group.protocol,
+            epoch,
+            assignment_epoch,
+            members: group.members.iter().map(Into::into).collect(),
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct MemberObject<'a> {
+    member: &'a str,
+    #[serde(flatten)]
+    status: MemberStatus,
+    partitions: BTreeMap<String, Vec<i32>>,
+    epoch: Option<i32>,
+    target: Option<BTreeMap<String, Vec<i32>>>,
+}
+
+impl<'a> From<&'a MemberDescription> for MemberObject<'a> {
+    fn from(member: &'a MemberDescription) -> Self {
+        let target = member.target.as_ref();
+        Self {
+            member: &member.member,
+            status: member.into(),
+            partitions: member.partitions.iter().cloned().collect(),
+            epoch: target.map(|target| target.epoch),
+            target: target.map(|target| target.partitions.iter().cloned().collect()),
+        }
+    }
+}
+
 /// Runs `group describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let group = arguments.connect.client().await?.admin().describe_group(arguments.group.get()).await?;
     if arguments.json {
-        let members: Vec<_> = group
-            .members
-            .iter()
-            .map(|member| {
-                let target = member.target.as_ref();
-                json!({
-                    "member": member.member, "instance": member.instance, "client": member.client,
-                    "host": member.host, "partitions": by_topic(&member.partitions),
-                    "epoch": target.map(|target| target.epoch),
-                    "target": target.map(|target| by_topic(&target.partitions)),
-                })
-            })
-            .collect();
-        return output::object(&json!({
-            "group": group.group, "state": group.state, "type": group.kind, "protocol_type": group.protocol_type,
-            "protocol": group.protocol, "epoch": group.epochs.map(|(epoch, _)| epoch),
-            "assignment_epoch": group.epochs.map(|(_, epoch)| epoch),
-            "coordinator": group.coordinator, "members": members,
-        }));
+        return output::object(&GroupObject::from(&group));
     }
     let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
     let epochs = group.epochs.map(|(epoch, assigned)| format!(", epoch {epoch}, assigned {assigned}"));
@@ -68,10 +107,6 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         .collect();
     let names = ["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS", "EPOCH", "TARGET"];
     output::table(if has_targets { &names } else { &names[..5] }, &rows)
-}
-
-fn by_topic(partitions: &[(String, Vec<i32>)]) -> serde_json::Map<String, serde_json::Value> {
-    partitions.iter().map(|(topic, numbers)| (topic.clone(), json!(numbers))).collect()
 }
 
 fn listed(partitions: &[(String, Vec<i32>)]) -> String {

@@ -7,8 +7,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupListing, GroupState, ShareGroupOffset};
 use highwater_client::{Client, Error, ErrorCode, StartFrom};
+use highwater_common::json::status::PartitionPosition;
 use highwater_common::{subscription, units, wording};
-use serde_json::json;
+use serde::Serialize;
 
 use super::tails::Tails;
 use crate::connect::Connect;
@@ -38,6 +39,33 @@ pub struct LagArguments {
     /// Print JSON, one object per partition of GROUP, or one per group.
     #[arg(long)]
     json: bool,
+}
+
+/// A partition in `group lag GROUP --json`.
+#[derive(Serialize)]
+struct PartitionLagObject<'a> {
+    group: &'a str,
+    #[serde(flatten)]
+    position: PartitionPosition<i64>,
+    end_offset: Option<i64>,
+    lag: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fault: Option<&'static str>,
+    /// For a share group: the number of records that wait for a later delivery.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    delayed: Option<i64>,
+}
+
+/// A group in `group lag --json`.
+#[derive(Serialize)]
+struct GroupLagObject<'a> {
+    group: &'a str,
+    state: &'a str,
+    partitions: usize,
+    lag: i64,
+    unknown_partitions: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fault: Option<&'static str>,
 }
 
 /// Runs `group lag`.
@@ -79,16 +107,14 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
         let is_beyond_end = offset.is_some_and(|offset| logs.is_beyond_end(partition, offset));
         let (topic, partition) = partition;
         if is_json {
-            let mut object = json!({
-                "group": group, "topic": topic, "partition": partition, "offset": offset, "end_offset": end, "lag": lag,
-            });
-            if is_beyond_end {
-                object["fault"] = BEYOND_END.into();
-            }
-            if described.is_share_group() {
-                object["delayed"] = later.unwrap_or(0).into();
-            }
-            output::object(&object)?;
+            output::object(&PartitionLagObject {
+                group,
+                position: PartitionPosition::new(topic, *partition, *offset),
+                end_offset: end,
+                lag,
+                fault: is_beyond_end.then_some(BEYOND_END),
+                delayed: described.is_share_group().then(|| later.unwrap_or(0)),
+            })?;
         }
         let numbers = [*offset, end, lag].into_iter().chain(later.map(Some)).map(output::or_dash);
         let mut cells: Vec<String> = numbers.collect();
@@ -152,14 +178,14 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
     }
     if is_json {
         return found.iter().try_for_each(|(group, partitions, sum)| {
-            let mut object = json!({
-                "group": group.group, "state": group.state, "partitions": partitions, "lag": sum.records,
-                "unknown_partitions": sum.unknown,
-            });
-            if sum.beyond_end > 0 {
-                object["fault"] = BEYOND_END.into();
-            }
-            output::object(&object)
+            output::object(&GroupLagObject {
+                group: &group.group,
+                state: &group.state,
+                partitions: *partitions,
+                lag: sum.records,
+                unknown_partitions: sum.unknown,
+                fault: (sum.beyond_end > 0).then_some(BEYOND_END),
+            })
         });
     }
     let mut rows = Vec::new();

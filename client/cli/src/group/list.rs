@@ -1,6 +1,7 @@
 //! `group list`: lists groups and their states.
 
-use serde_json::json;
+use highwater_client::admin::GroupListing;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -27,6 +28,15 @@ pub struct ListArguments {
     json: bool,
 }
 
+/// A group in `group list --json`.
+#[derive(Serialize)]
+struct ListedGroup<'a> {
+    group: &'a str,
+    state: &'a str,
+    r#type: &'a str,
+    protocol_type: &'a str,
+}
+
 /// Runs `group list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     warn_if_unknown("--state", arguments.state.as_deref(), &STATES);
@@ -37,10 +47,8 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let mut groups = super::list_live(&arguments.connect.client().await?.admin()).await?;
     groups.retain(|group| matches(&arguments.state, &group.state) && matches(&arguments.kind, &group.kind));
     if arguments.json {
-        return groups.iter().try_for_each(|group| {
-            output::object(&json!({
-                "group": group.group, "state": group.state, "type": group.kind, "protocol_type": group.protocol_type,
-            }))
+        return groups.iter().try_for_each(|GroupListing { group, state, kind, protocol_type, .. }| {
+            output::object(&ListedGroup { group, state, r#type: kind, protocol_type })
         });
     }
     let rows: Vec<_> =

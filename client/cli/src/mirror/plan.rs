@@ -1,7 +1,7 @@
 //! Prints what a new mirror copies.
 
 use highwater_client::admin::{MirrorPlan, PlannedTopic};
-use highwater_common::json::status;
+use highwater_common::json::status::Finding;
 use highwater_common::units::human_size;
 use highwater_common::wording::count;
 use serde_json::{Value, json};
@@ -54,7 +54,7 @@ fn object(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Value {
         "mirror": target.name, "result": "created", "dry_run": dry_run, "source_cluster_id": plan.source_cluster_id,
         "topics": plan.topics.iter().map(topic_object).collect::<Vec<_>>(), "bytes": bytes(plan), "free_bytes": plan.free_bytes,
         "groups": plan.groups, "acls": plan.acls, "quotas": plan.quotas, "schemas": plan.schemas,
-        "findings": status::findings(&plan.findings),
+        "findings": plan.findings.iter().map(Finding::from).collect::<Vec<_>>(),
     })
 }
 

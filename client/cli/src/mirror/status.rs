@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{Mirror, MirrorSetting, MirroredPartition, MirroredTopic};
-use highwater_common::json::status;
+use highwater_client::admin::{Mirror, MirroredPartition, MirroredTopic};
+use highwater_common::json::status::{Finding, MirrorStatus, MirroredPartitionStatus, SettingStatus};
 use highwater_common::mirror::{self, Progress};
 use highwater_common::{units, wording};
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use super::source::SOURCE;
 use super::{Target, findings};
@@ -46,7 +46,7 @@ pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
         warn_of_silent_nodes(mirror);
     }
     if arguments.json {
-        return mirrors.iter().try_for_each(|mirror| output::object(&summary(mirror)));
+        return mirrors.iter().try_for_each(|mirror| output::object(&MirrorSummary::from(mirror)));
     }
 
     let mut rows = Vec::new();
@@ -73,7 +73,7 @@ pub(super) async fn run(StatusArguments { target, partitions, wait }: StatusArgu
     };
 
     warn_of_silent_nodes(&mirror);
-    let printed = if target.json { output::object(&object(&mirror)) } else { print(&mirror, partitions) };
+    let printed = if target.json { output::object(&MirrorObject::from(&mirror)) } else { print(&mirror, partitions) };
     match wait {
         Some(_) if has_stopped(&mirror) => Err(Failure::Unhealthy("a partition has stopped".to_owned())),
         Some(wait) if !mirror::has_caught_up(&mirror) => {
@@ -111,8 +111,11 @@ fn print(mirror: &Mirror, shows_partitions: bool) -> Result<(), Failure> {
         progress.state.name()
     )))?;
 
-    let shown = mirror.settings.iter().filter(|setting| !setting.is_default);
-    let settings: Vec<_> = shown.map(|setting| vec![setting.name.clone(), value(setting)]).collect();
+    let mut settings = Vec::new();
+    for setting in mirror.settings.iter().filter(|setting| !setting.is_default) {
+        settings
+            .push(vec![setting.name.clone(), SettingStatus::abridged(setting).text().unwrap_or_default().to_owned()]);
+    }
     output::line(&format!("\n{}\n", output::columns(&["SETTING", "VALUE"], &settings)))?;
     if shows_partitions {
         print_partitions(&mirror.topics)?;
@@ -128,14 +131,6 @@ fn print(mirror: &Mirror, shows_partitions: bool) -> Result<(), Failure> {
         eprintln!("{}", output::escaped(warning));
     }
     Ok(())
-}
-
-fn value(setting: &MirrorSetting) -> String {
-    match &setting.value {
-        _ if setting.is_secret => "(secret)".to_owned(),
-        Some(_) if setting.name.ends_with(".pem") => "(PEM text)".to_owned(),
-        value => value.clone().unwrap_or_default(),
-    }
 }
 
 fn print_partitions(topics: &[MirroredTopic]) -> Result<(), Failure> {
@@ -154,44 +149,77 @@ fn print_partitions(topics: &[MirroredTopic]) -> Result<(), Failure> {
     output::table(&names, &rows)
 }
 
-fn summary(mirror: &Mirror) -> Value {
-    let mut object = status::mirror(mirror);
-    object["mirror"] = json!(mirror.name);
-    object["source_cluster_id"] = json!(mirror.source_cluster_id);
-    object
+/// A mirror in `mirror list --json`.
+#[derive(Serialize)]
+struct MirrorSummary<'a> {
+    mirror: &'a str,
+    source_cluster_id: &'a str,
+    #[serde(flatten)]
+    status: MirrorStatus,
 }
 
-fn object(mirror: &Mirror) -> Value {
-    let mut object = summary(mirror);
-    object["topics"] = mirror.topics.iter().map(topic_object).collect();
-    object["configs"] = mirror.settings.iter().map(setting_object).collect();
-    object["findings"] = json!(status::findings(&mirror.findings));
-    object["warnings"] = json!(mirror::warnings(mirror));
-    object
+impl<'a> From<&'a Mirror> for MirrorSummary<'a> {
+    fn from(mirror: &'a Mirror) -> Self {
+        Self { mirror: &mirror.name, source_cluster_id: &mirror.source_cluster_id, status: mirror.into() }
+    }
 }
 
-fn setting_object(setting: &MirrorSetting) -> Value {
-    json!({
-        "name": setting.name,
-        "value": setting.value,
-        "is_default": setting.is_default,
-        "is_sensitive": setting.is_secret,
-    })
+/// The output of `mirror status --json`.
+#[derive(Serialize)]
+struct MirrorObject<'a> {
+    #[serde(flatten)]
+    summary: MirrorSummary<'a>,
+    topics: Vec<MirroredTopicObject<'a>>,
+    configs: Vec<SettingStatus>,
+    findings: Vec<Finding>,
+    warnings: Vec<String>,
 }
 
-fn topic_object(topic: &MirroredTopic) -> Value {
-    let mut object = json!(Progress::of_topic(topic));
-    object["topic"] = json!(topic.name);
-    object["partitions"] = topic.partitions.iter().map(|partition| partition_object(topic, partition)).collect();
-    object
+impl<'a> From<&'a Mirror> for MirrorObject<'a> {
+    fn from(mirror: &'a Mirror) -> Self {
+        Self {
+            summary: mirror.into(),
+            topics: mirror.topics.iter().map(Into::into).collect(),
+            configs: mirror.settings.iter().map(Into::into).collect(),
+            findings: mirror.findings.iter().map(Into::into).collect(),
+            warnings: mirror::warnings(mirror),
+        }
+    }
 }
 
-fn partition_object(topic: &MirroredTopic, partition: &MirroredPartition) -> Value {
-    let mut object = status::mirrored_partition(topic, partition);
-    object["copied_end"] = json!(partition.copied_end);
-    object["source_end"] = json!(partition.source_end);
-    object["source_stable_end"] = json!(partition.source_stable_end);
-    object["copied_bytes"] = json!(partition.copied_bytes);
-    object["missed_offsets"] = json!(partition.missed_offsets);
-    object
+#[derive(Serialize)]
+struct MirroredTopicObject<'a> {
+    topic: &'a str,
+    #[serde(flatten)]
+    progress: Progress,
+    partitions: Vec<MirroredPartitionObject>,
+}
+
+impl<'a> From<&'a MirroredTopic> for MirroredTopicObject<'a> {
+    fn from(topic: &'a MirroredTopic) -> Self {
+        let partitions = topic.partitions.iter().map(|partition| MirroredPartitionObject::new(topic, partition));
+        Self { topic: &topic.name, progress: Progress::of_topic(topic), partitions: partitions.collect() }
+    }
+}
+
+#[derive(Serialize)]
+struct MirroredPartitionObject {
+    #[serde(flatten)]
+    status: MirroredPartitionStatus<i64>,
+    source_end: Option<i64>,
+    source_stable_end: Option<i64>,
+    copied_bytes: i64,
+    missed_offsets: i64,
+}
+
+impl MirroredPartitionObject {
+    fn new(topic: &MirroredTopic, partition: &MirroredPartition) -> Self {
+        Self {
+            status: MirroredPartitionStatus::new(topic, partition),
+            source_end: partition.source_end,
+            source_stable_end: partition.source_stable_end,
+            copied_bytes: partition.copied_bytes,
+            missed_offsets: partition.missed_offsets,
+        }
+    }
 }

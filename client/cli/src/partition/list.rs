@@ -1,7 +1,8 @@
 //! `partition list`: lists partitions with their leaders and replicas.
 
 use highwater_client::{Partition, Topic};
-use serde_json::json;
+use highwater_common::json::status::PartitionStatus;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -33,6 +34,39 @@ impl ListArguments {
     }
 }
 
+/// A partition in `partition list --json`.
+#[derive(Serialize)]
+struct ListedPartition<'a> {
+    topic: &'a str,
+    #[serde(flatten)]
+    partition: PartitionObject<'a>,
+}
+
+/// The leader and the replicas of a partition, for `--json`.
+#[derive(Serialize)]
+pub(crate) struct PartitionObject<'a> {
+    partition: i32,
+    leader: i32,
+    leader_epoch: i32,
+    #[serde(flatten)]
+    status: PartitionStatus,
+    isr: &'a [i32],
+    offline: &'a [i32],
+}
+
+impl<'a> From<&'a Partition> for PartitionObject<'a> {
+    fn from(partition: &'a Partition) -> Self {
+        Self {
+            partition: partition.index,
+            leader: partition.leader,
+            leader_epoch: partition.leader_epoch,
+            status: partition.into(),
+            isr: &partition.isr,
+            offline: &partition.offline,
+        }
+    }
+}
+
 /// Runs `partition list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
@@ -49,11 +83,7 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
 
     if arguments.json {
         return partitions.iter().try_for_each(|(topic, partition)| {
-            output::object(&json!({
-                "topic": topic, "partition": partition.index, "leader": partition.leader,
-                "leader_epoch": partition.leader_epoch, "replicas": partition.replicas, "isr": partition.isr,
-                "offline": partition.offline,
-            }))
+            output::object(&ListedPartition { topic, partition: partition.into() })
         });
     }
 

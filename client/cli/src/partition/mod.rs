@@ -7,6 +7,8 @@ mod relocate;
 mod rewind;
 mod transfer_leader;
 
+pub(crate) use list::PartitionObject;
+
 use crate::failure::Failure;
 
 /// Commands for partitions.

@@ -3,9 +3,9 @@
 use highwater_client::admin::{
     BackupReport, ClusterBackup, ClusterBackupState, LeftHistory, RestoreWarning, TopicBackup,
 };
-use highwater_common::json::backups;
+use highwater_common::json::status::{BackupListing, BackupWarning};
 use highwater_common::units::human_size;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::failure::Failure;
 use crate::kinds::RestoreWarningKind;
@@ -18,7 +18,7 @@ const SHOWN_CHARACTERS: usize = 200;
 
 pub(crate) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
     if is_json {
-        return output::object(&backups::listing(report));
+        return output::object(&BackupListing::from(report));
     }
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
@@ -114,13 +114,30 @@ pub(super) fn is_done(plan: &BackupReport) -> bool {
     plan.warnings.iter().any(|warning| RestoreWarningKind::of(warning) == RestoreWarningKind::Done)
 }
 
+/// The result of a backup, a check or a restore, for `--json`.
+#[derive(Serialize)]
+struct BackupResult<'a> {
+    result: &'a str,
+    bucket: &'a str,
+    topics: Vec<SavedTopic<'a>>,
+    warnings: Vec<BackupWarning>,
+}
+
+#[derive(Serialize)]
+struct SavedTopic<'a> {
+    topic: &'a str,
+    partitions: i32,
+    bytes: Option<i64>,
+    saved_at_ms: Option<i64>,
+}
+
 pub(crate) fn object(report: &BackupReport, result: &str) -> Result<(), Failure> {
-    let topics = report.topics.iter().map(|TopicBackup { name, partitions, bytes, saved_at_ms, .. }| {
-        json!({ "topic": name, "partitions": partitions, "bytes": bytes, "saved_at_ms": saved_at_ms })
-    });
-    let topics: Value = topics.collect();
-    let warnings = backups::warnings(report);
-    output::object(&json!({ "result": result, "bucket": report.bucket, "topics": topics, "warnings": warnings }))
+    let mut topics = Vec::new();
+    for &TopicBackup { ref name, partitions, bytes, saved_at_ms, .. } in &report.topics {
+        topics.push(SavedTopic { topic: name, partitions, bytes, saved_at_ms });
+    }
+    let warnings = report.warnings.iter().map(Into::into).collect();
+    output::object(&BackupResult { result, bucket: &report.bucket, topics, warnings })
 }
 
 fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String {

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use highwater_client::ErrorCode;
-use highwater_client::admin::{Admin, PartitionDelivery, ShareGroupOffset, Subscription, SubscriptionSetting};
-use highwater_common::json::status;
+use highwater_client::admin::{Admin, PartitionDelivery, ShareGroupOffset, Subscription};
+use highwater_common::json::status::{PartitionPosition, SettingStatus};
 use highwater_common::subscription::{advice, state};
 use highwater_common::wording;
-use serde_json::{Value, json};
+use serde::Serialize;
 
+use super::list::SubscriptionSummary;
 use super::oldest;
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -29,6 +30,29 @@ pub struct DescribeArguments {
     json: bool,
 }
 
+/// The output of `subscription describe --json`.
+#[derive(Serialize)]
+struct SubscriptionObject<'a> {
+    #[serde(flatten)]
+    summary: SubscriptionSummary<'a>,
+    partitions: Vec<DeliveryObject<'a>>,
+    configs: Vec<SettingStatus>,
+}
+
+/// A partition of a subscription. The fields from `node` on are null if its leader has not answered.
+#[derive(Serialize)]
+struct DeliveryObject<'a> {
+    #[serde(flatten)]
+    position: PartitionPosition<i64>,
+    lag: Option<i64>,
+    oldest_timestamp: Option<i64>,
+    node: Option<i32>,
+    state: Option<&'static str>,
+    in_flight: Option<u32>,
+    last_error: Option<&'a str>,
+    last_error_timestamp: Option<i64>,
+}
+
 /// What is known of one partition.
 #[derive(Default)]
 struct Row<'a> {
@@ -41,19 +65,17 @@ struct Row<'a> {
 }
 
 impl Row<'_> {
-    fn object(&self, topic: &str, partition: i32) -> Value {
-        json!({
-            "topic": topic,
-            "partition": partition,
-            "offset": self.start,
-            "lag": self.lag,
-            "oldest_timestamp": self.oldest_ms,
-            "node": self.delivery.map(|delivery| delivery.node),
-            "state": self.delivery.map(|delivery| delivery.state.name()),
-            "in_flight": self.delivery.map(|delivery| delivery.in_flight),
-            "last_error": self.delivery.and_then(|delivery| delivery.last_error.as_ref()),
-            "last_error_timestamp": self.delivery.and_then(|delivery| delivery.last_error_ms),
-        })
+    fn object(&self, topic: &str, partition: i32) -> DeliveryObject<'_> {
+        DeliveryObject {
+            position: PartitionPosition::new(topic, partition, self.start),
+            lag: self.lag,
+            oldest_timestamp: self.oldest_ms,
+            node: self.delivery.map(|delivery| delivery.node),
+            state: self.delivery.map(|delivery| delivery.state.name()),
+            in_flight: self.delivery.map(|delivery| delivery.in_flight),
+            last_error: self.delivery.and_then(|delivery| delivery.last_error.as_deref()),
+            last_error_timestamp: self.delivery.and_then(|delivery| delivery.last_error_ms),
+        }
     }
 
     /// Returns the time and the text of the last error.
@@ -128,22 +150,12 @@ fn total_lag(rows: &Rows<'_>) -> Option<i64> {
     rows.values().filter_map(|row| row.lag).reduce(i64::saturating_add)
 }
 
-fn object(subscription: &Subscription, rows: &Rows<'_>) -> Value {
-    let mut object = status::subscription(subscription);
-    object["subscription"] = json!(subscription.name);
-    object["lag"] = json!(total_lag(rows));
-    object["partitions"] = rows.iter().map(|(&(topic, partition), row)| row.object(topic, partition)).collect();
-    object["configs"] = subscription.settings.iter().map(setting_object).collect();
-    object
-}
-
-fn setting_object(setting: &SubscriptionSetting) -> Value {
-    json!({
-        "name": setting.name,
-        "value": setting.value,
-        "is_default": setting.is_default,
-        "is_sensitive": setting.is_secret,
-    })
+fn object<'a>(subscription: &'a Subscription, rows: &'a Rows<'_>) -> SubscriptionObject<'a> {
+    SubscriptionObject {
+        summary: SubscriptionSummary::new(subscription, total_lag(rows)),
+        partitions: rows.iter().map(|(&(topic, partition), row)| row.object(topic, partition)).collect(),
+        configs: subscription.settings.iter().map(Into::into).collect(),
+    }
 }
 
 fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> Result<(), Failure> {
@@ -157,10 +169,9 @@ fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> 
     output::table(&names, &partitions)?;
 
     let mut settings = Vec::new();
-    for setting in &subscription.settings {
+    for setting in subscription.settings.iter().map(SettingStatus::from) {
         if shows_defaults || !setting.is_default {
-            let missing = if setting.is_secret { "(secret)" } else { "-" };
-            settings.push(vec![setting.name.clone(), setting.value.as_deref().unwrap_or(missing).to_owned()]);
+            settings.push(vec![setting.name.clone(), setting.text().unwrap_or("-").to_owned()]);
         }
     }
     output::table(&["SETTING", "VALUE"], &settings)?;

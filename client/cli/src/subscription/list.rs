@@ -1,9 +1,10 @@
 //! `subscription list`: lists subscriptions, with their state and lag.
 
 use futures_util::{StreamExt, stream};
-use highwater_common::json::status;
+use highwater_client::admin::Subscription;
+use highwater_common::json::status::SubscriptionStatus;
 use highwater_common::subscription::state;
-use serde_json::json;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -22,6 +23,21 @@ pub struct ListArguments {
     json: bool,
 }
 
+/// A subscription in `subscription list --json`.
+#[derive(Serialize)]
+pub(super) struct SubscriptionSummary<'a> {
+    subscription: &'a str,
+    #[serde(flatten)]
+    status: SubscriptionStatus,
+    lag: Option<i64>,
+}
+
+impl<'a> SubscriptionSummary<'a> {
+    pub(super) fn new(subscription: &'a Subscription, lag: Option<i64>) -> Self {
+        Self { subscription: &subscription.name, status: subscription.into(), lag }
+    }
+}
+
 /// Runs `subscription list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
@@ -38,10 +54,7 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     for (subscription, offsets) in subscriptions.iter().zip(offsets) {
         let lag = offsets.iter().filter_map(|offset| offset.lag).reduce(i64::saturating_add);
         if arguments.json {
-            let mut object = status::subscription(subscription);
-            object["subscription"] = json!(subscription.name);
-            object["lag"] = json!(lag);
-            output::object(&object)?;
+            output::object(&SubscriptionSummary::new(subscription, lag))?;
         } else {
             rows.push(vec![
                 subscription.name.clone(),

@@ -2,10 +2,12 @@
 
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::{Client, Partition, Topic};
+use highwater_common::json::status::TopicStatus;
 use highwater_common::position::Position;
 use highwater_common::remote::Remote;
 use highwater_common::wording;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
 use super::list::replicas;
 use super::offsets::{PartitionOffsets, ends};
@@ -14,6 +16,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::kinds::SettingSource;
 use crate::names::TopicNames;
+use crate::partition::PartitionObject;
 use crate::{output, settings};
 
 /// Arguments of `topic describe`.
@@ -40,6 +43,30 @@ struct TopicDescription {
     partitions: Option<Vec<PartitionOffsets>>,
     remote: Remote,
     configs: Option<Vec<ConfigEntry>>,
+}
+
+/// A topic in `topic describe --json`.
+#[derive(Serialize)]
+struct TopicObject<'a> {
+    topic: &'a str,
+    #[serde(flatten)]
+    status: TopicStatus,
+    replication_factor: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partitions: Option<Vec<DescribedPartition<'a>>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    configs: Option<Vec<settings::ConfigObject>>,
+}
+
+#[derive(Serialize)]
+struct DescribedPartition<'a> {
+    #[serde(flatten)]
+    partition: PartitionObject<'a>,
+    log_start_offset: Option<i64>,
+    end_offset: Option<i64>,
+    /// Only a partition that uses the bucket has this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remote: Option<Value>,
 }
 
 /// Runs `topic describe`.
@@ -107,35 +134,20 @@ impl TopicDescription {
         self.topic.partitions.iter().zip(self.partitions.iter().flatten())
     }
 
-    fn json(&self) -> Value {
-        let mut object = json!({
-            "topic": self.topic.name, "id": self.topic.id.to_string(), "is_internal": self.topic.is_internal,
-            "replication_factor": replicas(&self.topic),
+    fn json(&self) -> TopicObject<'_> {
+        let partitions = self.rows().map(|(partition, ends)| DescribedPartition {
+            partition: partition.into(),
+            log_start_offset: ends.log_start,
+            end_offset: ends.end,
+            remote: self.remote.partitions.get(&(self.topic.name.clone(), partition.index)).map(remote::json),
         });
-        if self.partitions.is_some() {
-            object["partitions"] = self.rows().map(|(partition, ends)| self.partition_json(partition, ends)).collect();
+        TopicObject {
+            topic: &self.topic.name,
+            status: (&self.topic).into(),
+            replication_factor: replicas(&self.topic),
+            partitions: self.partitions.is_some().then(|| partitions.collect()),
+            configs: self.configs.as_deref().map(settings::objects),
         }
-        if let Some(configs) = &self.configs {
-            object["configs"] = configs.iter().map(settings::json).collect();
-        }
-        object
-    }
-
-    fn partition_json(&self, partition: &Partition, ends: &PartitionOffsets) -> Value {
-        let mut object = json!({
-            "partition": partition.index,
-            "leader": partition.leader,
-            "leader_epoch": partition.leader_epoch,
-            "replicas": partition.replicas,
-            "isr": partition.isr,
-            "offline": partition.offline,
-            "log_start_offset": ends.log_start,
-            "end_offset": ends.end,
-        });
-        if let Some(in_bucket) = self.remote.partitions.get(&(self.topic.name.clone(), partition.index)) {
-            object["remote"] = remote::json(in_bucket);
-        }
-        object
     }
 
     fn print(&self) -> Result<(), Failure> {

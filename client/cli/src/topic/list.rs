@@ -5,10 +5,11 @@ use std::collections::HashMap;
 
 use highwater_client::Topic;
 use highwater_client::admin::Admin;
+use highwater_common::json::status::TopicStatus;
 use highwater_common::remote::Remote;
 use highwater_common::units;
 use regex::Regex;
-use serde_json::json;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -31,6 +32,22 @@ pub struct ListArguments {
     /// Print JSON, one object per topic.
     #[arg(long)]
     json: bool,
+}
+
+/// A topic in `topic list --json`.
+#[derive(Serialize)]
+struct ListedTopic<'a> {
+    topic: &'a str,
+    #[serde(flatten)]
+    status: TopicStatus,
+    partitions: usize,
+    replication_factor: usize,
+    /// With `--size`: the size of all replicas.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    size_bytes: Option<i64>,
+    /// With `--size`: the size in the bucket, if the topic is tiered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remote_bytes: Option<i64>,
 }
 
 /// Runs `topic list`.
@@ -56,17 +73,14 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
 
     if arguments.json {
         for topic in &topics {
-            let mut object = json!({
-                "topic": topic.name, "id": topic.id.to_string(), "partitions": topic.partitions.len(),
-                "replication_factor": replicas(topic), "is_internal": topic.is_internal,
-            });
-            if let Some(bytes) = size(topic) {
-                object["size_bytes"] = json!(bytes);
-            }
-            if let Some(bytes) = remote.bytes_of(&topic.name) {
-                object["remote_bytes"] = json!(bytes);
-            }
-            output::object(&object)?;
+            output::object(&ListedTopic {
+                topic: &topic.name,
+                status: topic.into(),
+                partitions: topic.partitions.len(),
+                replication_factor: replicas(topic),
+                size_bytes: size(topic),
+                remote_bytes: remote.bytes_of(&topic.name),
+            })?;
         }
         return Ok(());
     }

@@ -3,7 +3,7 @@
 use highwater_client::Client;
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{Position, resolve};
-use serde_json::json;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -59,6 +59,18 @@ pub(super) async fn ends(
     Ok(ends.collect())
 }
 
+/// A partition in `topic offsets --json`.
+#[derive(Serialize)]
+struct OffsetsObject<'a> {
+    topic: &'a str,
+    partition: i32,
+    log_start_offset: Option<i64>,
+    end_offset: Option<i64>,
+    /// With `--at`: the offset at that position, or null if it is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    offset: Option<Option<i64>>,
+}
+
 /// Runs `topic offsets`.
 pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
@@ -72,13 +84,13 @@ pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
         let ends = ends(&client, name, &partitions, arguments.at.unwrap_or(Position::Latest)).await?;
         for (partition, ends) in partitions.iter().zip(&ends) {
             if arguments.json {
-                let mut object = json!({
-                    "topic": name, "partition": partition, "log_start_offset": ends.log_start, "end_offset": ends.end,
-                });
-                if arguments.at.is_some() {
-                    object["offset"] = json!(ends.at);
-                }
-                output::object(&object)?;
+                output::object(&OffsetsObject {
+                    topic: name,
+                    partition: *partition,
+                    log_start_offset: ends.log_start,
+                    end_offset: ends.end,
+                    offset: arguments.at.is_some().then_some(ends.at),
+                })?;
             }
             let mut row = vec![name.clone(), partition.to_string()];
             row.extend([ends.log_start, ends.end].map(output::or_dash));

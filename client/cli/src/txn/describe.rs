@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use clap::builder::NonEmptyStringValueParser;
 use highwater_client::admin::TransactionDescription;
-use serde_json::json;
+use highwater_common::json::status::TransactionStatus;
+use serde::Serialize;
 
 use super::{open_ms, seconds};
 use crate::connect::Connect;
@@ -24,6 +25,21 @@ pub struct DescribeArguments {
     json: bool,
 }
 
+/// The output of `txn describe --json`.
+#[derive(Serialize)]
+struct TransactionObject {
+    id: String,
+    #[serde(flatten)]
+    status: TransactionStatus,
+    producer_id: i64,
+    producer_epoch: i16,
+    timeout_ms: u128,
+    started_at: Option<i64>,
+    partitions: BTreeMap<String, Vec<i32>>,
+    /// The groups whose offsets the transaction holds, or null if that is unknown.
+    groups: Option<Vec<String>>,
+}
+
 /// Runs `txn describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
@@ -31,22 +47,21 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let groups = admin.transaction_groups(&transaction).await;
     let groups = groups.inspect_err(|error| eprintln!("highwater: cannot tell whose offsets it holds: {error}")).ok();
     let open_ms = open_ms(&transaction);
+    let status = TransactionStatus::new(&transaction, open_ms);
     let TransactionDescription { id, state, producer_id, producer_epoch, coordinator, timeout, partitions, .. } =
         transaction;
 
     if arguments.json {
-        return output::object(&json!({
-            "id": id,
-            "state": state,
-            "producer_id": producer_id,
-            "producer_epoch": producer_epoch,
-            "coordinator": coordinator,
-            "timeout_ms": timeout.as_millis(),
-            "started_at": transaction.started_at,
-            "open_ms": open_ms,
-            "partitions": BTreeMap::from_iter(partitions),
-            "groups": groups,
-        }));
+        return output::object(&TransactionObject {
+            id,
+            status,
+            producer_id,
+            producer_epoch,
+            timeout_ms: timeout.as_millis(),
+            started_at: transaction.started_at,
+            partitions: BTreeMap::from_iter(partitions),
+            groups,
+        });
     }
 
     let age = open_ms.map(|age| format!(" for {}", seconds(age))).unwrap_or_default();

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_client::Error;
 use highwater_client::admin::{Admin, TransactionListing};
+use highwater_common::json::status::TransactionStatus;
 use highwater_common::transaction::is_unfinished;
-use serde_json::json;
+use serde::Serialize;
 
 use super::{open_ms, seconds};
 use crate::connect::Connect;
@@ -50,6 +51,27 @@ struct OpenTransaction {
     producer_id: i64,
 }
 
+/// A transactional id in `txn list --json`.
+#[derive(Serialize)]
+struct ListedTransaction<'a> {
+    id: &'a str,
+    producer_id: i64,
+    #[serde(flatten)]
+    status: TransactionStatus,
+}
+
+/// A transaction in `txn list --topic TOPIC --json`. The last three fields are null if no coordinator lists it.
+#[derive(Serialize)]
+struct OpenTransactionObject<'a> {
+    topic: &'a str,
+    partition: i32,
+    first_offset: i64,
+    producer_id: i64,
+    id: Option<&'a str>,
+    state: Option<&'a str>,
+    open_ms: Option<i64>,
+}
+
 /// Runs `txn list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
@@ -65,10 +87,8 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
     let mut rows = Vec::new();
     for AgedTransaction { listing, open_ms } in transactions {
         if is_json {
-            output::object(&json!({
-                "id": listing.id, "state": listing.state, "producer_id": listing.producer_id,
-                "coordinator": listing.coordinator, "open_ms": open_ms,
-            }))?;
+            let status = TransactionStatus { state: listing.state.clone(), coordinator: listing.coordinator, open_ms };
+            output::object(&ListedTransaction { id: &listing.id, producer_id: listing.producer_id, status })?;
         }
         rows.push(vec![
             listing.id,
@@ -123,10 +143,15 @@ async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Fai
         let state = transaction.map(|transaction| transaction.listing.state.clone());
         let open_ms = transaction.and_then(|transaction| transaction.open_ms);
         if is_json {
-            output::object(&json!({
-                "topic": topic, "partition": partition, "first_offset": first_offset, "producer_id": producer_id,
-                "id": id, "state": state, "open_ms": open_ms,
-            }))?;
+            output::object(&OpenTransactionObject {
+                topic,
+                partition,
+                first_offset,
+                producer_id,
+                id: id.as_deref(),
+                state: state.as_deref(),
+                open_ms,
+            })?;
         }
         rows.push(vec![
             partition.to_string(),

@@ -1,6 +1,7 @@
 //! `user list`: lists users who can log in with a password.
 
-use serde_json::json;
+use highwater_common::json::status::UserStatus;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -16,17 +17,25 @@ pub struct ListArguments {
     json: bool,
 }
 
+/// A user in `user list --json`.
+#[derive(Serialize)]
+struct UserObject<'a> {
+    user: &'a str,
+    #[serde(flatten)]
+    status: UserStatus,
+}
+
 /// Runs `user list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let users = arguments.connect.client().await?.admin().list_users().await?;
 
     let mut rows = Vec::new();
     for user in &users {
-        let mechanisms: Vec<&str> = user.mechanisms.iter().map(|(mechanism, _)| mechanism.name()).collect();
+        let status = UserStatus::from(user);
         if arguments.json {
-            output::object(&json!({ "user": user.name, "mechanisms": mechanisms }))?;
+            output::object(&UserObject { user: &user.name, status })?;
         } else {
-            rows.push(vec![user.name.clone(), mechanisms.join(",")]);
+            rows.push(vec![user.name.clone(), status.mechanisms.join(",")]);
         }
     }
     if arguments.json { Ok(()) } else { output::table(&["USER", "MECHANISMS"], &rows) }

@@ -12,7 +12,7 @@ mod show;
 use std::path::PathBuf;
 
 use highwater_client::{Client, ScramMechanism};
-use serde_json::json;
+use serde::Serialize;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -36,6 +36,19 @@ pub enum User {
     /// Delete users.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
+}
+
+/// The result of setting a password, for `--json`.
+#[derive(Serialize)]
+struct PasswordReport<'a> {
+    user: &'a str,
+    result: &'a str,
+    /// The password, unless it came from a file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password: Option<&'a str>,
+    /// With `--show`: the settings for a client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settings: Option<String>,
 }
 
 /// Runs a command.
@@ -90,14 +103,11 @@ impl NewPassword {
         let strongest = self.mechanism.unwrap_or(ScramMechanism::Sha512);
         let is_new = self.new_password_file.is_none();
         if self.json {
-            let mut object = json!({ "user": user, "result": result });
-            if is_new {
-                object["password"] = json!(password);
-            }
-            if let Some(style) = self.show {
-                object["settings"] = json!(style.settings(connect, client, user, password, strongest).await);
-            }
-            return output::object(&object);
+            let settings = match self.show {
+                Some(style) => Some(style.settings(connect, client, user, password, strongest).await),
+                None => None,
+            };
+            return output::object(&PasswordReport { user, result, password: is_new.then_some(password), settings });
         }
         eprintln!("{result} {}", output::escaped(user));
         match self.show {

@@ -39,6 +39,7 @@ pub const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The result of [`check`].
 #[derive(Clone, Default, Debug, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Health {
     /// What is wrong, the most urgent first. A healthy cluster has no problems.
@@ -51,6 +52,7 @@ pub struct Health {
 
 /// One cause, with all that follows from it. It is displayed as one line.
 #[derive(Clone, Debug, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Problem {
     /// What sort of cause it is.
@@ -67,6 +69,7 @@ pub struct Problem {
 
 /// The sorts of problems.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Cause {

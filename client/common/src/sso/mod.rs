@@ -19,6 +19,7 @@ pub use self::provider::{Provider, fetch_json};
 
 /// The answer to `GET /v1/sso`.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SignOnOffer {
     /// Where a browser begins its login to the console.
     pub login_url: Option<String>,
@@ -26,27 +27,29 @@ pub struct SignOnOffer {
     pub device: Option<DeviceClient>,
 }
 
-/// What a command needs.
+/// The client for the device flow, and which of its tokens the cluster accepts.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DeviceClient {
     /// The address of the provider.
     pub issuer: String,
     /// How the provider knows the command line.
     pub client_id: String,
-    /// What to ask for.
+    /// The scopes that a command requests.
     pub scopes: Vec<String>,
     /// The parameter `prompt` of the code flow.
     #[serde(default)]
     pub prompt: Option<String>,
     /// Which token the cluster accepts.
     pub token: TokenKind,
-    /// Is there if the nodes ask UserInfo for what a token lacks.
+    /// Null unless the nodes ask the UserInfo endpoint for claims that a token lacks.
     #[serde(default)]
     pub user_info: Option<UserInfoOffer>,
 }
 
 /// What the nodes look for at UserInfo, beside a name.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UserInfoOffer {
     /// The claim with the groups.
     pub groups_claim: Option<String>,
@@ -54,6 +57,7 @@ pub struct UserInfoOffer {
 
 /// One of the two tokens that can name a user.
 #[derive(Clone, Copy, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TokenKind {
     /// Its audience is the client.

@@ -1,6 +1,7 @@
 // A search or a live tail as state. However fast records arrive, the list is limited and is drawn a few times a second.
 
 import { useEffect, useMemo, useState } from "preact/hooks";
+import type { SearchProgress } from "../api";
 import { messageOf, Rejection } from "../request";
 import { type MessageQuery, PREVIEW_BYTES, readAddress } from "./query";
 import type { KafkaRecord } from "./record";
@@ -13,8 +14,6 @@ const KEPT = { search: 1000, live: 100 };
 const DRAW_INTERVAL = 200;
 const RECONNECT = 2000;
 
-type Progress = { scanned: number; total: number; bytes: number; elapsed_ms: number; undecoded?: number };
-
 export class Reading {
   /** In the order of their arrival. */
   records: KafkaRecord[] = [];
@@ -23,7 +22,7 @@ export class Reading {
   skipped = 0;
   /** Records that name a schema and do not decode. A filter sees only their bytes. */
   undecoded = 0;
-  progress?: Progress;
+  progress?: SearchProgress;
   /** Where to continue; nothing at the end of a search. */
   cursor?: string;
   /** Why partitions cannot be read, by number. */

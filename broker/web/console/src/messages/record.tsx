@@ -1,10 +1,11 @@
 // One record: a line that opens to its key, headers and value.
 
 import { useMemo, useState } from "preact/hooks";
+import type { Record as AnyRecord } from "../api";
 import { size, time, UNKNOWN } from "../format";
 import { get, messageOf, request } from "../request";
 import { link, queryText } from "../router";
-import { SchemaLink, type SchemaName } from "../schemas/ids";
+import { SchemaLink } from "../schemas/ids";
 import { Icon } from "../ui/icon";
 import { Badge, Notice } from "../ui/parts";
 import { beginning, bytesOf, type Content, contentOf, dump, integerOf } from "./bytes";
@@ -16,25 +17,8 @@ const LINE_LENGTH = 300;
 /** The most of a value that the page shows. A download has all of it. */
 const SHOWN_BYTES = 256 * 1024;
 
-/** A record as the node sends it. It has neither `value_text` nor `value_base64` if it is a tombstone. */
-export type KafkaRecord = {
-  topic: string;
-  partition: number;
-  offset: string;
-  timestamp: number;
-  key?: string | null;
-  key_base64?: string;
-  value_text?: string;
-  value_base64?: string;
-  /** The size of a value that was cut. */
-  value_bytes?: number;
-  /** A key or value that names a schema has one of these two. */
-  key_schema?: SchemaName;
-  key_error?: string;
-  value_schema?: SchemaName;
-  value_error?: string;
-  headers?: [string, string | null | { base64: string }][];
-};
+/** A record that was requested as text. It has neither `value_text` nor `value_base64` if it is a tombstone. */
+export type KafkaRecord = Omit<AnyRecord, "key" | "value"> & { key?: string | null };
 
 const keyOf = ({ key, key_base64 }: KafkaRecord) => contentOf(key, key_base64);
 

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import type { Letter, Resent } from "../api";
 import { count, time } from "../format";
 import { useLoad } from "../load";
-import { RecordDetails } from "../messages/record";
+import { type KafkaRecord, RecordDetails } from "../messages/record";
 import { send } from "../request";
 import { link, useParameter } from "../router";
 import { Action, Choice, Form, type Values } from "../ui/form";
@@ -87,7 +87,7 @@ function LetterTable({ group, letters, maySend }: { group: string; letters: Lett
     <>
       {is_copy && (
         <Action label="Show" title={`Show letter ${id}`} look="small" onlyReads>
-          {() => <RecordDetails record={record} origin={topic} />}
+          {() => <RecordDetails record={record as KafkaRecord} origin={topic} />}
         </Action>
       )}
       {maySend && (
@@ -113,7 +113,7 @@ function LetterTable({ group, letters, maySend }: { group: string; letters: Lett
           {letter.reason} {sent.includes(letter.id) && <Badge tone="good">sent again</Badge>}
           <small>
             <Original {...letter} />
-            {letter.record.key && ` · key ${letter.record.key.slice(0, 100)}`}
+            {typeof letter.record.key === "string" && letter.record.key && ` · key ${letter.record.key.slice(0, 100)}`}
           </small>
         </>
       ),

@@ -1,6 +1,6 @@
 // The list of mirrors, and one mirror: the lag of its topics and partitions, what it does not copy, and its settings.
 
-import type { CopyProgress, Finding, Mirror, MirrorDetails, MirroredPartition, MirroredTopic } from "../api";
+import type { Finding, Mirror, MirrorDetails, MirroredPartition, MirroredTopic } from "../api";
 import { duration, matches, number, UNKNOWN } from "../format";
 import { useLoad } from "../load";
 import { useParameter } from "../router";
@@ -31,7 +31,7 @@ function State({ state }: { state: string }) {
   );
 }
 
-const PROGRESS: Column<CopyProgress>[] = [
+const PROGRESS: Column<Pick<MirroredTopic, "state" | "lag" | "lag_ms">>[] = [
   numbers("Lag in records", ({ lag }) => lag),
   numbers("Lag in time", ({ lag_ms }) => lag_ms, duration),
   { title: "State", sort: ({ state }) => state, cell: ({ state }) => <State state={state} /> },

@@ -1,13 +1,13 @@
 // From the id in a record, or in a list of references, to the versions that have it.
 
 import { useEffect } from "preact/hooks";
+import type { SchemaName } from "../api";
 import { useAddress, useLoad } from "../load";
 import { link, useParameter } from "../router";
 import { Answer, Card, Heading } from "../ui/parts";
 import { Table } from "../ui/table";
 import { address, formatName, qualified, SELDOM } from "./registry";
 
-export type SchemaName = { id: number; type: string };
 type Holder = { subject: string; version: number };
 
 export function SchemaLink({ part, topic, id, type }: SchemaName & { part: string; topic: string }) {

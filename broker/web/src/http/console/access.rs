@@ -4,26 +4,23 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use highwater_client::admin::{
-    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType, WILDCARD,
+    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType, UserGroups, WILDCARD,
 };
 use highwater_client::{ErrorCode, ScramMechanism};
-use highwater_common::{prefix_limits, quota_limits, token_denials, user_name};
+use highwater_common::json::console::{self, NamedAcl};
+use highwater_common::json::status::{LimitStatus, QuotaStatus};
+use highwater_common::{quota_limits, token_denials, user_name};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::user_group::{TOKEN_GROUP, TokenGroups};
 use highwater_services::security::access::Resource;
 use highwater_services::security::{Access, Session};
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde::Deserialize;
 
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, answer, required};
 
-pub(super) async fn users(caller: Caller) -> Answer {
+pub(super) async fn users(caller: Caller) -> Answer<Vec<console::User>> {
     let users = caller.client().await?.admin().list_users().await?;
-    let users = users.iter().map(|user| {
-        let mechanisms: Vec<_> = user.mechanisms.iter().map(|(mechanism, _)| mechanism.name()).collect();
-        json!({ "name": user.name, "mechanisms": mechanisms })
-    });
-    Ok(Json(users.collect()))
+    answer(users.iter().map(Into::into).collect())
 }
 
 #[derive(Deserialize)]
@@ -69,55 +66,24 @@ pub(super) async fn end_sessions(caller: Caller, Json(UserName { user }): Json<U
     DONE
 }
 
-pub(super) async fn identity(caller: Caller) -> Answer {
-    let identity = caller.client().await?.admin().describe_identity().await?;
-    let acls: Vec<NamedAcl> = identity.acls.into_iter().map(NamedAcl::of).collect();
-    Ok(Json(json!({
-        "principal": identity.principal, "groups": identity.groups, "has_all_groups": identity.has_all_groups,
-        "may_do_everything": identity.may_do_everything, "acls": acls,
-    })))
+pub(super) async fn identity(caller: Caller) -> Answer<console::Identity> {
+    answer(caller.client().await?.admin().describe_identity().await?.into())
 }
 
-pub(super) async fn user_groups(caller: Caller) -> Answer {
-    Ok(Json(json!(caller.client().await?.admin().list_user_groups(None).await?)))
+pub(super) async fn user_groups(caller: Caller) -> Answer<UserGroups> {
+    answer(caller.client().await?.admin().list_user_groups(None).await?)
 }
 
-/// An ACL with Kafka's names in place of its numbers.
-#[derive(Serialize, Deserialize)]
-pub(super) struct NamedAcl {
-    principal: String,
-    permission: String,
-    operation: String,
-    resource_type: String,
-    pattern_type: String,
-    resource_name: String,
-    host: String,
-}
-
-impl NamedAcl {
-    fn of(acl: Acl) -> Self {
-        Self {
-            principal: acl.principal,
-            permission: acl.permission.to_string(),
-            operation: acl.operation.to_string(),
-            resource_type: acl.resource_type.to_string(),
-            pattern_type: acl.pattern_type.to_string(),
-            resource_name: acl.resource_name,
-            host: acl.host,
-        }
-    }
-
-    fn parse(self) -> Result<Acl, HttpError> {
-        Ok(Acl {
-            principal: self.principal,
-            permission: known(Permission::from_name, "permission", &self.permission)?,
-            operation: known(Operation::from_name, "operation", &self.operation)?,
-            resource_type: known(ResourceType::from_name, "resource type", &self.resource_type)?,
-            pattern_type: known(PatternType::from_name, "pattern type", &self.pattern_type)?,
-            resource_name: self.resource_name,
-            host: self.host,
-        })
-    }
+fn parse_acl(acl: NamedAcl) -> Result<Acl, HttpError> {
+    Ok(Acl {
+        principal: acl.principal,
+        permission: known(Permission::from_name, "permission", &acl.permission)?,
+        operation: known(Operation::from_name, "operation", &acl.operation)?,
+        resource_type: known(ResourceType::from_name, "resource type", &acl.resource_type)?,
+        pattern_type: known(PatternType::from_name, "pattern type", &acl.pattern_type)?,
+        resource_name: acl.resource_name,
+        host: acl.host,
+    })
 }
 
 fn known<T>(find: fn(&str) -> Option<T>, what: &str, name: &str) -> Result<T, HttpError> {
@@ -126,16 +92,16 @@ fn known<T>(find: fn(&str) -> Option<T>, what: &str, name: &str) -> Result<T, Ht
 
 pub(super) async fn acls(caller: Caller) -> Result<Json<Vec<NamedAcl>>, HttpError> {
     let acls = caller.client().await?.admin().list_acls(&AclFilter::default()).await?;
-    Ok(Json(acls.into_iter().map(NamedAcl::of).collect()))
+    Ok(Json(acls.into_iter().map(NamedAcl::from).collect()))
 }
 
 pub(super) async fn create_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Changed {
-    caller.client().await?.admin().create_acls(&[acl.parse()?]).await?;
+    caller.client().await?.admin().create_acls(&[parse_acl(acl)?]).await?;
     DONE
 }
 
 /// Returns what to know before creating an ACL.
-pub(super) async fn acl_warnings(caller: Caller, query: Query) -> Answer {
+pub(super) async fn acl_warnings(caller: Caller, query: Query) -> Answer<Vec<String>> {
     let acl = Acl {
         principal: required(&query, "principal")?.to_owned(),
         permission: known(Permission::from_name, "permission", required(&query, "permission")?)?,
@@ -145,11 +111,11 @@ pub(super) async fn acl_warnings(caller: Caller, query: Query) -> Answer {
         resource_name: WILDCARD.to_owned(),
         host: WILDCARD.to_owned(),
     };
-    Ok(Json(token_denials::warnings(&caller.client().await?.admin(), &[acl], &[]).await.into()))
+    answer(token_denials::warnings(&caller.client().await?.admin(), &[acl], &[]).await)
 }
 
 pub(super) async fn delete_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Changed {
-    let acl = acl.parse()?;
+    let acl = parse_acl(acl)?;
     let only = AclFilter {
         resource_type: Some(acl.resource_type),
         resource_name: Some(acl.resource_name),
@@ -164,7 +130,7 @@ pub(super) async fn delete_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Cha
 }
 
 /// Returns the operations that this node would allow a user on a resource. Without a host, ACLs for single addresses do not count.
-pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
+pub(super) async fn rights(caller: Caller, query: Query) -> Answer<console::Operations> {
     caller.require(ApiKey::DescribeAcls, Operation::Describe, Resource::Cluster)?;
     let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
     let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
@@ -182,12 +148,12 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
             allowed.push(operation.name());
         }
     }
-    Ok(Json(allowed.into()))
+    answer(console::Operations(allowed))
 }
 
-pub(super) async fn quotas(caller: Caller) -> Answer {
+pub(super) async fn quotas(caller: Caller) -> Answer<Vec<QuotaStatus>> {
     let quotas = caller.client().await?.admin().list_quotas().await?;
-    Ok(Json(quotas.iter().map(|quota| json!({ "entity": quota.entity, "limits": quota.limits })).collect()))
+    answer(quotas.iter().map(Into::into).collect())
 }
 
 #[derive(Deserialize)]
@@ -207,7 +173,7 @@ pub(super) async fn change_quota(caller: Caller, Json(change): Json<QuotaChange>
     DONE
 }
 
-pub(super) async fn limits(caller: Caller) -> Answer {
+pub(super) async fn limits(caller: Caller) -> Answer<Vec<LimitStatus>> {
     let limits = caller.client().await?.admin().list_limits(None).await?;
-    Ok(Json(limits.iter().map(prefix_limits::json).collect()))
+    answer(limits.iter().map(Into::into).collect())
 }

@@ -1,10 +1,10 @@
 //! The backups in the bucket. The console only lists them: a restore may take hours.
 
-use highwater_common::json::backups;
+use highwater_common::json::status::BackupListing;
 
-use super::{Answer, Caller, Json};
+use super::{Answer, Caller, answer};
 
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<BackupListing> {
     let report = caller.client().await?.admin().list_backups().await?;
-    Ok(Json(backups::listing(&report)))
+    answer(BackupListing::from(&report))
 }

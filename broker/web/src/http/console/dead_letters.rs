@@ -7,16 +7,16 @@ use highwater_common::dead_letters::{
     COPY_SETTING, DeadLetter, DeadLetterError, DeadLetters, GROUP_TOPIC_SETTING, Selection, prepare_group_topic,
     progress_group,
 };
+use highwater_common::json::console::{Letter, LetterList, Resent, UnsentLetter};
 use highwater_common::json::http::{Encoding, Format};
 use highwater_features::record_schemas::limits::DECODING_BYTES;
 use highwater_features::record_schemas::{Decoder, SchemaIds};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::limits::{LETTER_PREVIEW_BYTES, LETTER_READ_TIME, LETTERS, RESEND_TIME};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, required};
 use crate::http::records::stored;
 
 impl From<DeadLetterError> for HttpError {
@@ -31,11 +31,13 @@ impl From<DeadLetterError> for HttpError {
 }
 
 /// Returns the oldest letters that wait, or with `all` the oldest of all.
-pub(super) async fn list(caller: Caller, query: Query) -> Answer {
+pub(super) async fn list(caller: Caller, query: Query) -> Answer<LetterList> {
     let group = required(&query, "group")?;
     let source = match DeadLetters::find(&caller.client().await?, group, None).await {
-        Err(DeadLetterError::NotFound(_)) => return no_letters(&[]),
-        Err(DeadLetterError::Rejected(reason)) => return no_letters(&[reason]),
+        Err(DeadLetterError::NotFound(_)) => return answer(LetterList::default()),
+        Err(DeadLetterError::Rejected(reason)) => {
+            return answer(LetterList { missing: vec![reason], ..LetterList::default() });
+        }
         found => found?,
     };
     let mut reader =
@@ -59,18 +61,13 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer {
 
     let has_more = letters.len() > LETTERS || json_bytes >= DECODING_BYTES;
     letters.truncate(LETTERS);
-    Ok(Json(json!({
-        "topic": source.topic,
-        "letters": letters,
-        "has_more": has_more,
-        "allowed_on_progress": allowed::operations(&caller, ResourceType::Group, &progress_group(group)),
-        "missing": missing,
-    })))
-}
-
-/// Returns an empty list, with the reasons why it is incomplete.
-fn no_letters(missing: &[String]) -> Answer {
-    Ok(Json(json!({ "topic": null, "letters": [], "has_more": false, "allowed_on_progress": [], "missing": missing })))
+    answer(LetterList {
+        topic: source.topic.clone(),
+        letters,
+        has_more,
+        allowed_on_progress: allowed::operations(&caller, ResourceType::Group, &progress_group(group)),
+        missing,
+    })
 }
 
 /// Describes letters until decoding has written `room` bytes. Also returns how many it has written.
@@ -78,7 +75,7 @@ async fn describe_all(
     caller: &Caller,
     letters: Vec<DeadLetter>,
     room: usize,
-) -> Result<(Vec<Value>, usize), HttpError> {
+) -> Result<(Vec<Letter>, usize), HttpError> {
     // The ids of a copy belong to the context of its original's topic.
     let mut ids = SchemaIds::default();
     for letter in &letters {
@@ -99,23 +96,23 @@ async fn describe_all(
     caller.port.records.run_decoding(caller.memory.party(), false, work).await
 }
 
-fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Value {
+fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Letter {
     let id = letter.id().to_string();
     let topic = letter.record.topic.clone();
     let partition = letter.record.partition;
     let format = Format { encoding: Encoding::SchemaText, preview: LETTER_PREVIEW_BYTES };
     let record = format.json(&topic, partition, &decoder.decode(&letter.topic, stored(letter.record)));
-    json!({
-        "id": id,
-        "topic": letter.topic,
-        "partition": letter.partition,
-        "offset": letter.offset.to_string(),
-        "attempts": letter.delivery_count,
-        "reason": letter.reason,
-        "is_copy": letter.is_copy,
-        "is_kept": letter.is_kept,
-        "record": serde_json::from_slice::<Value>(&record).expect("a record is written as JSON"),
-    })
+    Letter {
+        id,
+        topic: letter.topic,
+        partition: letter.partition,
+        offset: letter.offset.into(),
+        attempts: letter.delivery_count,
+        reason: letter.reason,
+        is_copy: letter.is_copy,
+        is_kept: letter.is_kept,
+        record: serde_json::from_slice(&record).expect("a record is written as JSON"),
+    }
 }
 
 #[derive(Deserialize)]
@@ -127,7 +124,7 @@ pub(super) struct Resend {
 }
 
 /// Sends letters again. Returns how many had each outcome, and why the first ones that were not sent were not.
-pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer {
+pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer<Resent> {
     // Copies get their timestamps from the host's clock, and retention might delete them at once.
     if may_copy && caller.shell.clock().skew_ms != 0 {
         let message = "the clock of this node is wrong: use the console of another node";
@@ -154,14 +151,14 @@ pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy
             if unsent.len() < LETTERS
                 && let Some(reason) = outcome.reason()
             {
-                unsent.push(json!({ "id": letter.id().to_string(), "reason": reason }));
+                unsent.push(UnsentLetter { id: letter.id().to_string(), reason: reason.to_owned() });
             }
         }
         if Instant::now() >= deadline {
             break Some(format!("one request sends letters for {} s: repeat it for the rest", RESEND_TIME.as_secs()));
         }
     };
-    Ok(Json(json!({ "counts": counts, "unsent": unsent, "stopped": stopped })))
+    answer(Resent { counts, unsent, stopped })
 }
 
 #[derive(Deserialize)]

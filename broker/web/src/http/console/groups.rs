@@ -4,19 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupListing, Operation, ResourceType};
+use highwater_common::json::console::{self, Group, GroupDetails, GroupList, TopicLag};
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{Position, reset_offsets};
 use highwater_common::{subscription, wording};
 use highwater_core::config::{ConfigDef, table};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
 use super::progress::{self, Behind, GroupOffset, PartitionProgress, measure};
-use super::topics::{config_change, describe_settings};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
+use super::topics::config_change;
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, note_missing, part, required};
 
 /// A group with its offsets.
 struct LoadedGroup {
@@ -63,7 +63,7 @@ async fn subscription_names(admin: &Admin) -> highwater_client::Result<BTreeSet<
     }
 }
 
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<GroupList> {
     let admin = caller.client().await?.admin();
     let listed = admin.list_live_groups(PART_WAIT).await?;
     let subscriptions = subscription_names(&admin).await?;
@@ -98,23 +98,25 @@ pub(super) async fn list(caller: Caller) -> Answer {
         for (topic, _) in loaded.iter().flat_map(LoadedGroup::uncommitted) {
             topics.entry(topic).or_default().add(None, now);
         }
-        let topics = topics.iter().map(|(topic, lag)| {
-            json!({ "topic": topic, "records": lag.records, "ms": lag.ms, "unknown_partitions": lag.unknown_partitions })
+        let topics = topics.into_iter().map(|(topic, Behind { lag, unknown_partitions })| TopicLag {
+            topic: topic.to_owned(),
+            lag,
+            unknown_partitions,
         });
-        groups.push(json!({
-            "name": listing.group,
-            "may_describe": may_describe(&listing.group),
-            "state": listing.state,
-            "is_share": listing.is_share_group(),
-            "is_subscription": subscriptions.contains(&listing.group),
-            "members": loaded.as_ref().map(|group| group.description.members.len()),
-            "topics": topics.collect::<Vec<_>>(),
-        }));
+        groups.push(Group {
+            name: listing.group.clone(),
+            may_describe: may_describe(&listing.group),
+            state: listing.state.clone(),
+            is_share: listing.is_share_group(),
+            is_subscription: subscriptions.contains(&listing.group),
+            members: loaded.as_ref().map(|group| group.description.members.len()),
+            topics: topics.collect(),
+        });
     }
-    Ok(Json(json!({ "groups": groups, "missing": missing })))
+    answer(GroupList { groups, missing })
 }
 
-pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
+pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetails> {
     let admin = caller.client().await?.admin();
     let group = admin.describe_group(required(&query, "group")?).await?;
     let offsets = progress::load(&admin, &group.group, group.is_share_group()).await?;
@@ -141,21 +143,15 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     }
 
     let partitions = partitions.iter().map(|(&(topic, partition), progress)| progress.describe(topic, partition));
-    let members = group.members.iter().map(|member| {
-        json!({
-            "id": member.member, "instance": member.instance, "client": member.client, "host": member.host, "partitions": member.partitions,
-        })
-    });
-    Ok(Json(json!({
-        "state": group.state,
-        "allowed": allowed::operations(&caller, ResourceType::Group, &group.group),
-        "kind": group.kind,
-        "is_subscription": is_subscription,
-        "assignor": group.protocol,
-        "coordinator": group.coordinator,
-        "members": members.collect::<Vec<_>>(),
-        "partitions": partitions.collect::<Vec<_>>(),
-    })))
+    answer(GroupDetails {
+        status: (&group).into(),
+        kind: group.kind.clone(),
+        is_subscription,
+        assignor: group.protocol.clone(),
+        members: group.members.iter().map(Into::into).collect(),
+        partitions: partitions.collect(),
+        allowed: allowed::operations(&caller, ResourceType::Group, &group.group),
+    })
 }
 
 #[derive(Deserialize)]
@@ -169,7 +165,7 @@ pub(super) async fn delete(caller: Caller, Json(Deletion { group }): Json<Deleti
 }
 
 /// Returns the offsets that `highwater group reset` would set: of one topic, or of all that the group has read.
-pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
+pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer<Vec<console::NewOffset>> {
     let admin = caller.client().await?.admin();
     let group = required(&query, "group")?;
     let old = progress::load(&admin, group, is_share_group(&admin, group).await?).await?;
@@ -183,24 +179,24 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
         let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?, now_ms);
         new.extend(offsets.await.map_err(HttpError::invalid)?);
     }
-    Ok(Json(preview_rows(&old, &new)))
+    answer(preview_rows(&old, &new))
 }
 
 /// Returns each new offset beside the old one.
-pub(super) fn preview_rows(old: &[GroupOffset], new: &[CommittedOffset]) -> Value {
+pub(super) fn preview_rows(old: &[GroupOffset], new: &[CommittedOffset]) -> Vec<console::NewOffset> {
     let old: BTreeMap<_, _> =
-        old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.to_string())).collect();
+        old.iter().map(|offset| ((&offset.topic, offset.partition), offset.offset.into())).collect();
 
     let mut rows = Vec::new();
     for CommittedOffset { topic, partition, offset } in new {
-        rows.push(json!({
-            "topic": topic,
-            "partition": partition,
-            "old": old.get(&(topic, *partition)),
-            "offset": offset.to_string(),
-        }));
+        rows.push(console::NewOffset {
+            topic: topic.clone(),
+            partition: *partition,
+            old: old.get(&(topic, *partition)).copied(),
+            offset: (*offset).into(),
+        });
     }
-    Value::Array(rows)
+    rows
 }
 
 /// Returns the new offsets in one topic. `partitions` and `to` are written as for the flags of `group reset`.
@@ -255,13 +251,13 @@ pub(super) async fn reset(caller: Caller, Json(reset): Json<Reset>) -> Changed {
 }
 
 /// Returns the settings that matter to a share group.
-pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer<Vec<console::Setting>> {
     let mut settings = caller.client().await?.admin().describe_group_configs(required(&query, "group")?).await?;
     settings.retain(|setting| ["share.", "errors."].iter().any(|prefix| setting.name.starts_with(prefix)));
     for setting in &mut settings {
         setting.documentation = table::GROUP.find(&setting.name).map(ConfigDef::documentation);
     }
-    Ok(describe_settings(settings))
+    answer(settings.iter().map(Into::into).collect())
 }
 
 #[derive(Deserialize)]

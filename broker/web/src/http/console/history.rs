@@ -8,17 +8,17 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use highwater_client::embedded::{Target, call};
+use highwater_common::json::console::{LoadHistory, Sample};
 use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::DescribeLoadRequest;
 use highwater_protocol::message::describe_load_response::LoadSample;
 use highwater_services::base::counters::Metrics;
 use highwater_services::shell::Shell;
-use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES, PART_WAIT};
-use super::{Answer, Caller, HttpError, Json, note_missing, part};
+use super::{Answer, Caller, HttpError, answer, note_missing, part};
 use crate::http::Port;
 
 const INTERVAL_MS: i64 = HISTORY_INTERVAL.as_millis() as i64;
@@ -48,10 +48,9 @@ impl Totals {
 }
 
 /// Returns the sums of all nodes that answer.
-pub(super) async fn of_cluster(caller: Caller) -> Answer {
-    let mut missing = BTreeSet::new();
+pub(super) async fn of_cluster(caller: Caller) -> Answer<LoadHistory> {
     if caller.port.access.has_closed_metrics && !caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER) {
-        return Ok(Json(json!({ "samples": [], "missing": missing })));
+        return answer(LoadHistory::default());
     }
 
     let shell = &caller.shell;
@@ -64,12 +63,12 @@ pub(super) async fn of_cluster(caller: Caller) -> Answer {
     };
 
     let nodes: Vec<i32> = shell.image().brokers.keys().copied().collect();
+    let mut missing = BTreeSet::new();
     let mut histories = Vec::new();
     for answer in join_all(nodes.into_iter().map(ask)).await {
         histories.extend(note_missing(answer, &mut missing).map(|response| response.samples));
     }
-    let samples: Vec<Value> = sums(histories).iter().map(describe).collect();
-    Ok(Json(json!({ "samples": samples, "missing": missing })))
+    answer(LoadHistory { samples: sums(histories).iter().map(describe).collect(), missing })
 }
 
 fn sums(histories: Vec<Vec<LoadSample>>) -> Vec<LoadSample> {
@@ -92,13 +91,17 @@ fn sums(histories: Vec<Vec<LoadSample>>) -> Vec<LoadSample> {
     sums.into_values().collect()
 }
 
-fn describe(sample: &LoadSample) -> Value {
+fn describe(sample: &LoadSample) -> Sample {
     let produce_ms = (sample.produces > 0).then(|| sample.produce_us as f32 / 1000.0 / sample.produces as f32);
-    json!({
-        "time": sample.time_ms, "records": sample.records as f32, "bytes_in": sample.bytes_in as f32,
-        "bytes_out": sample.bytes_out as f32, "produce_ms": produce_ms, "connections": sample.connections,
-        "free_bytes": sample.free_bytes,
-    })
+    Sample {
+        time: sample.time_ms,
+        records: sample.records as f32,
+        bytes_in: sample.bytes_in as f32,
+        bytes_out: sample.bytes_out as f32,
+        produce_ms,
+        connections: sample.connections,
+        free_bytes: sample.free_bytes,
+    }
 }
 
 /// Adds samples until the node stops.

@@ -5,26 +5,25 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::embedded::{Target, call};
+use highwater_common::json::console::{Lag, LagHistory, TimedLag};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::message::DescribeLoadRequest;
 use highwater_protocol::message::describe_load_response::LagSample;
 use highwater_services::base::lag_history::INTERVAL;
-use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
 use super::limits::PART_WAIT;
-use super::{Answer, Caller, HttpError, Json, Query, note_missing, part, required};
+use super::{Answer, Caller, HttpError, Query, answer, note_missing, part, required};
 use crate::http::Port;
 use crate::metrics::lag_samples;
 
 const INTERVAL_MS: i64 = INTERVAL.as_millis() as i64;
 
 /// Returns the lag in the topics that the caller may describe. It asks all nodes, because the coordinator may have moved.
-pub(super) async fn of_group(caller: Caller, query: Query) -> Answer {
+pub(super) async fn of_group(caller: Caller, query: Query) -> Answer<LagHistory> {
     let group = required(&query, "group")?;
-    let mut missing = BTreeSet::new();
     if !caller.allows(Operation::Describe, ResourceType::Group, group) {
-        return Ok(Json(json!({ "samples": [], "missing": missing })));
+        return answer(LagHistory::default());
     }
 
     let client = caller.shell.own_client().await.map_err(HttpError::busy)?;
@@ -39,6 +38,7 @@ pub(super) async fn of_group(caller: Caller, query: Query) -> Answer {
 
     // While a coordinator moves, two nodes may measure the same topic.
     let mut samples = BTreeMap::new();
+    let mut missing = BTreeSet::new();
     for answer in join_all(nodes.into_iter().map(ask)).await {
         let lags = note_missing(answer, &mut missing).into_iter().flat_map(|response| response.lags);
         samples.extend(lags.map(|sample| ((sample.time_ms, sample.topic_id), sample)));
@@ -47,16 +47,16 @@ pub(super) async fn of_group(caller: Caller, query: Query) -> Answer {
         let topic = image.topic_by_id(sample.topic_id);
         topic.is_some_and(|topic| caller.allows(Operation::Describe, ResourceType::Topic, &topic.name))
     });
-    Ok(Json(json!({ "samples": sums(&visible.collect::<Vec<_>>()), "missing": missing })))
+    answer(LagHistory { samples: sums(&visible.collect::<Vec<_>>()), missing })
 }
 
 /// Adds up the topics of each time.
-fn sums(samples: &[LagSample]) -> Vec<Value> {
+fn sums(samples: &[LagSample]) -> Vec<TimedLag> {
     let mut sums = Vec::new();
     for topics in samples.chunk_by(|one, other| one.time_ms == other.time_ms) {
         let records = topics.iter().fold(0_i64, |sum, topic| sum.saturating_add(topic.records));
         let age_ms = topics.iter().map(|topic| topic.age_ms).max().filter(|age_ms| *age_ms >= 0);
-        sums.push(json!({ "time": topics[0].time_ms, "records": records, "ms": age_ms }));
+        sums.push(TimedLag { time: topics[0].time_ms, lag: Lag { records: Some(records), ms: age_ms } });
     }
     sums
 }

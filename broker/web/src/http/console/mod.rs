@@ -1,6 +1,6 @@
-//! The web console: its files under `/console/`, and the JSON routes under `/console/api/` that only they use. The pages are in
-//! `broker/web/console`, whose `src/api.ts` has the form of each answer. Records are read and written through `/v1`,
-//! and schemas through the routes of the registry.
+//! The web console: its files under `/console/`, and the JSON routes under `/console/api/` that only they use. The
+//! pages are in `broker/web/console`, and the structs of the responses in [`highwater_common::json::console`]. Records
+//! are read and written through `/v1`, and schemas through the routes of the registry.
 //!
 //! The routes translate calls of the admin client that acts for the caller, so ACLs, quotas and the audit log treat the console
 //! like any other client. Every GET only reads. Offsets are strings, because JavaScript rounds numbers above 2^53.
@@ -28,16 +28,15 @@ use axum::Router;
 use axum::http::StatusCode;
 use axum::response::Redirect;
 use axum::routing::{delete, get, post};
-use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
-use super::extract::{Json, Query};
+use super::extract::{Json, Query, Sorted};
 
 /// The answer of a route that reads.
-type Answer = Result<Json<Value>, HttpError>;
+type Answer<T> = Result<Json<Sorted<T>>, HttpError>;
 /// The answer of a route that changes something.
 type Changed = Result<StatusCode, HttpError>;
 
@@ -91,6 +90,10 @@ pub(super) fn router(port: &Port) -> Router<Port> {
     // All addresses are relative, so that a proxy may put a prefix before them.
     let start = get(async || Redirect::temporary("console/"));
     files::router().route("/", start.clone()).route("/console", start).nest("/console/api", api)
+}
+
+fn answer<T>(body: T) -> Answer<T> {
+    Ok(Json(Sorted(body)))
 }
 
 /// Returns a parameter that must be there. Names are in the query, because a browser would resolve a group `..` in a path.

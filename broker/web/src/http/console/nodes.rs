@@ -1,60 +1,42 @@
 //! Nodes, and the moves of partitions between them.
 
-use highwater_client::admin::{ConfigResource, NodeChange, PartitionMove};
+use highwater_client::admin::{ConfigResource, NodeChange};
+use highwater_common::json::console::{ClusterNode, Listener, Liveness, NodeList, Setting};
+use highwater_common::json::status::MoveStatus;
 use highwater_services::config::address::joined;
 use serde::Deserialize;
-use serde_json::{Value, json};
 
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required, topics};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, answer, required, topics};
 
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<NodeList> {
     let found = caller.client().await?.admin().describe_nodes().await?;
     let image = caller.shell.image();
     let nodes = found.nodes.iter().map(|node| {
         let listeners = image.brokers.get(&node.id).into_iter().flat_map(|broker| &broker.listeners);
         let listeners = listeners
-            .map(|listener| json!({ "name": listener.name, "address": joined(&listener.host, listener.port) }));
-        json!({
-            "id": node.id,
-            "address": node.peer_address,
-            "listeners": listeners.collect::<Vec<_>>(),
-            "rack": node.rack,
-            "release": node.release,
-            "state": if node.is_alive { "alive" } else { "silent" },
-            "mode": node.mode.name(),
-            "is_controller": found.controller == Some(node.id),
-            "is_voter": node.is_voter,
-            "replicas": node.replicas,
-            "leaders": node.leaders,
-            "log_bytes": node.log_bytes,
-            "disk_bytes": node.disk_bytes,
-            "free_bytes": node.free_bytes,
-        })
+            .map(|listener| Listener { name: listener.name.clone(), address: joined(&listener.host, listener.port) });
+        ClusterNode {
+            id: node.id,
+            address: node.peer_address.clone(),
+            listeners: listeners.collect(),
+            rack: node.rack.clone(),
+            state: if node.is_alive { Liveness::Alive } else { Liveness::Silent },
+            mode: node.mode.name(),
+            is_controller: found.controller == Some(node.id),
+            is_voter: node.is_voter,
+            replicas: node.replicas,
+            leaders: node.leaders,
+            disk_bytes: node.disk_bytes,
+            report: node.into(),
+        }
     });
-    Ok(Json(json!({ "nodes": nodes.collect::<Vec<_>>(), "moves": describe_moves(&found.moves) })))
+    answer(NodeList { nodes: nodes.collect(), moves: found.moves.iter().map(Into::into).collect() })
 }
 
 /// Returns the settings that a node uses. It leaves out the values of secrets.
-pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer<Vec<Setting>> {
     let id = query.number("id")?.ok_or_else(|| HttpError::invalid("the query has no id"))?;
     topics::settings_of(&caller, &ConfigResource::Broker(id)).await
-}
-
-fn describe_moves(moves: &[PartitionMove]) -> Value {
-    moves.iter().map(describe_move).collect()
-}
-
-fn describe_move(planned: &PartitionMove) -> Value {
-    json!({
-        "topic": planned.partition.topic,
-        "partition": planned.partition.partition,
-        "from": planned.from,
-        "to": planned.to,
-        "bytes": planned.bytes,
-        "bytes_left": planned.bytes_left,
-        "is_running": planned.is_running,
-        "obstacle": planned.obstacle,
-    })
 }
 
 fn change(operation: &str, node: Option<i32>) -> Result<NodeChange, HttpError> {
@@ -71,9 +53,10 @@ fn change(operation: &str, node: Option<i32>) -> Result<NodeChange, HttpError> {
 }
 
 /// Returns the moves that an operation would start or cancel.
-pub(super) async fn preview(caller: Caller, query: Query) -> Answer {
+pub(super) async fn preview(caller: Caller, query: Query) -> Answer<Vec<MoveStatus>> {
     let change = change(required(&query, "operation")?, query.number("node")?)?;
-    Ok(Json(describe_moves(&caller.client().await?.admin().alter_nodes(change, true).await?)))
+    let moves = caller.client().await?.admin().alter_nodes(change, true).await?;
+    answer(moves.iter().map(Into::into).collect())
 }
 
 #[derive(Deserialize)]

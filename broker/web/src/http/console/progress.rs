@@ -1,9 +1,10 @@
 //! How far a group has come in each partition, whatever its type. The lag is measured as for `/metrics`.
 
 use highwater_client::admin::Admin;
+use highwater_common::json::console::{self, GroupPartition};
+use highwater_common::json::status::PartitionPosition;
 use highwater_core::group::ReportedOffset;
 use highwater_node::Lag;
-use serde_json::{Value, json};
 
 use super::Caller;
 use crate::metrics::lag;
@@ -26,9 +27,7 @@ enum LagSource {
 /// How far a group is behind in some partitions. Unknown values are left out of both numbers.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Behind {
-    pub(super) records: Option<i64>,
-    /// The age of the oldest of these records.
-    pub(super) ms: Option<i64>,
+    pub(super) lag: console::Lag,
     pub(super) unknown_partitions: usize,
 }
 
@@ -38,9 +37,9 @@ impl Behind {
             self.unknown_partitions += 1;
             return;
         };
-        self.records = Some(self.records.unwrap_or(0).saturating_add(records));
+        self.lag.records = Some(self.lag.records.unwrap_or(0).saturating_add(records));
         let age = if records == 0 { Some(0) } else { since.map(|since| now.saturating_sub(since).max(0)) };
-        self.ms = self.ms.max(age);
+        self.lag.ms = self.lag.ms.max(age);
     }
 }
 
@@ -57,14 +56,8 @@ impl PartitionProgress {
         self.behind.add(lag, now);
     }
 
-    pub(super) fn describe(&self, topic: &str, partition: i32) -> Value {
-        json!({
-            "topic": topic,
-            "partition": partition,
-            "offset": self.offset.map(|offset| offset.to_string()),
-            "records": self.behind.records,
-            "ms": self.behind.ms,
-        })
+    pub(super) fn describe(&self, topic: &str, partition: i32) -> GroupPartition {
+        GroupPartition { position: PartitionPosition::new(topic, partition, self.offset), lag: self.behind.lag }
     }
 }
 

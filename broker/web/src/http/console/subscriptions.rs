@@ -5,17 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, AlteredSubscription, PartitionDelivery, ResourceType, Subscription};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
-use highwater_common::json::status;
+use highwater_common::json::console::{
+    self, NewOffset, NewSecret, Setting, SubscriptionDetails, SubscriptionList, SubscriptionPartition,
+};
 use highwater_common::subscription::{self, ReplayError};
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::groups::{Reset, preview_rows};
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
 use super::progress::{self, Behind, GroupOffset, PartitionProgress};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, note_missing, part, required};
 
 /// Returns the offsets of a subscription. It has no group until a leader has loaded one of its queues.
 async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<GroupOffset>> {
@@ -29,13 +30,7 @@ fn unanswered(subscription: &Subscription) -> impl Iterator<Item = String> {
     subscription.unanswered.iter().map(|(node, why)| format!("the partitions that node {node} leads: {why}"))
 }
 
-fn summary(subscription: &Subscription) -> Value {
-    let mut summary = status::subscription(subscription);
-    summary["name"] = json!(subscription.name);
-    summary
-}
-
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<SubscriptionList> {
     let admin = caller.client().await?.admin();
     let all = match admin.describe_subscriptions(None).await {
         Err(error) if subscription::is_absent(&error) => Vec::new(),
@@ -59,15 +54,16 @@ pub(super) async fn list(caller: Caller) -> Answer {
         for lag in lags.by_ref().take(offsets.len()) {
             behind.add(lag, now);
         }
-        let mut row = summary(subscription);
-        row["records"] = json!(behind.records);
-        row["ms"] = json!(behind.ms);
-        rows.push(row);
+        rows.push(console::Subscription {
+            name: subscription.name.clone(),
+            status: subscription.into(),
+            lag: behind.lag,
+        });
     }
-    Ok(Json(json!({ "subscriptions": rows, "missing": missing })))
+    answer(SubscriptionList { subscriptions: rows, missing })
 }
 
-pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
+pub(super) async fn describe(caller: Caller, query: Query) -> Answer<SubscriptionDetails> {
     let admin = caller.client().await?.admin();
     let name = required(&query, "name")?;
     let subscription = admin.describe_subscription(name).await?;
@@ -86,17 +82,15 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     }
 
     let partitions = partitions.iter().map(|(&(topic, partition), row)| row.describe(topic, partition));
-    let settings = subscription.settings.iter().map(|setting| {
-        let source = if setting.is_default { "default" } else { "subscription" };
-        json!({ "name": setting.name, "value": setting.value, "source": source, "documentation": null, "is_secret": setting.is_secret })
-    });
-
-    let mut answer = summary(&subscription);
-    answer["partitions"] = partitions.collect();
-    answer["settings"] = settings.collect();
-    answer["allowed"] = json!(allowed::operations(&caller, ResourceType::Group, name));
-    answer["missing"] = json!(missing);
-    Ok(Json(answer))
+    let settings = subscription.settings.iter().map(|setting| Setting::of_owner("subscription", setting.into()));
+    answer(SubscriptionDetails {
+        name: subscription.name.clone(),
+        status: (&subscription).into(),
+        partitions: partitions.collect(),
+        settings: settings.collect(),
+        allowed: allowed::operations(&caller, ResourceType::Group, name),
+        missing,
+    })
 }
 
 /// What the coordinator and the leader know about one partition.
@@ -107,21 +101,12 @@ struct PartitionRow<'a> {
 }
 
 impl PartitionRow<'_> {
-    fn describe(&self, topic: &str, partition: i32) -> Value {
-        let mut object = self.progress.describe(topic, partition);
-        object["delivery"] = self.delivery.map_or(Value::Null, describe_delivery);
-        object
+    fn describe(&self, topic: &str, partition: i32) -> SubscriptionPartition {
+        SubscriptionPartition {
+            progress: self.progress.describe(topic, partition),
+            delivery: self.delivery.map(Into::into),
+        }
     }
-}
-
-fn describe_delivery(delivery: &PartitionDelivery) -> Value {
-    json!({
-        "node": delivery.node,
-        "state": delivery.state.name(),
-        "in_flight": delivery.in_flight,
-        "last_error": delivery.last_error,
-        "last_error_time": delivery.last_error_ms,
-    })
 }
 
 #[derive(Deserialize)]
@@ -139,7 +124,7 @@ enum ChangeKind {
 
 impl Change {
     /// Makes the change, and first the topic for dead letters if that is missing.
-    async fn apply(mut self, caller: &Caller, kind: ChangeKind) -> Answer {
+    async fn apply(mut self, caller: &Caller, kind: ChangeKind) -> Answer<NewSecret> {
         for (name, value) in &mut self.settings {
             let converted = value.as_deref().map(|value| subscription::setting(name, value)).transpose();
             *value = converted.map_err(HttpError::invalid)?;
@@ -155,7 +140,7 @@ impl Change {
             )
             .await?;
         }
-        Ok(Json(json!({ "secret": self.send(&admin, kind, false).await?.secret })))
+        answer(NewSecret { secret: self.send(&admin, kind, false).await?.secret })
     }
 
     fn get(&self, wanted: &str) -> Option<&str> {
@@ -179,11 +164,11 @@ impl Change {
     }
 }
 
-pub(super) async fn create(caller: Caller, Json(change): Json<Change>) -> Answer {
+pub(super) async fn create(caller: Caller, Json(change): Json<Change>) -> Answer<NewSecret> {
     change.apply(&caller, ChangeKind::Create).await
 }
 
-pub(super) async fn alter(caller: Caller, Json(change): Json<Change>) -> Answer {
+pub(super) async fn alter(caller: Caller, Json(change): Json<Change>) -> Answer<NewSecret> {
     change.apply(&caller, ChangeKind::Alter).await
 }
 
@@ -208,14 +193,14 @@ pub(super) async fn resume(caller: Caller, Json(Name { name }): Json<Name>) -> C
 }
 
 /// Returns the offsets that `highwater subscription replay` would set.
-pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer {
+pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer<Vec<NewOffset>> {
     let admin = caller.client().await?.admin();
     let name = required(&query, "group")?;
     let from = subscription::replay_position(required(&query, "to")?, caller.shell.clock().best_guess().0);
     let from = from.map_err(HttpError::invalid)?;
     let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;
     subscription::check_replay(from, &new).map_err(HttpError::invalid)?;
-    Ok(Json(preview_rows(&load_progress(&admin, name).await?, &new)))
+    answer(preview_rows(&load_progress(&admin, name).await?, &new))
 }
 
 /// Sets the offsets of a preview.

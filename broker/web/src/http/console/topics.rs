@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use futures_util::future::join_all;
-use highwater_client::admin::{
-    Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
-};
+use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
 use highwater_client::{Isolation, StartFrom, Topic};
-use highwater_common::json::status;
+use highwater_common::json::OffsetText;
+use highwater_common::json::console::{self, TopicDetails, TopicList};
 use highwater_common::remote::Remote;
 use highwater_common::{cleanup, units};
 use highwater_core::config::schema::SchemaRules;
@@ -16,11 +15,10 @@ use highwater_core::controller::image;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::memory;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
 use super::limits::{LISTED_PARTITION_BYTES, LISTED_TOPIC_BYTES, PART_WAIT};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, note_missing, part, required};
 
 /// In DeleteRecords, this offset stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
@@ -84,16 +82,7 @@ impl Logs {
     }
 }
 
-fn describe_remote(partition: &RemotePartition) -> Value {
-    let mut object = status::remote_partition(partition);
-    object["local_start"] = json!(partition.local_start.to_string());
-    object["bytes"] = json!(partition.remote_bytes);
-    object["waiting_bytes"] = json!(partition.waiting_bytes);
-    object["waiting_ms"] = json!(partition.waiting_for.map(|waited| waited.as_millis()));
-    object
-}
-
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<TopicList> {
     let admin = caller.client().await?.admin();
     let topics = admin.list_topics().await?;
     let time = caller.shell.clock().wall.0;
@@ -103,13 +92,11 @@ pub(super) async fn list(caller: Caller) -> Answer {
         .map_err(|error| HttpError::busy(format!("cannot list {} topics: {error}", topics.len())))?;
 
     let logs = Logs::of(&admin, &topics).await;
-    let mut answer = json!({ "time": time, "missing": logs.missing });
-    // `json!` would copy the list.
-    answer["topics"] = topics.iter().map(|topic| describe_topic(&caller, topic, &logs)).collect();
-    Ok(Json(answer))
+    let topics = topics.iter().map(|topic| describe_topic(&caller, topic, &logs)).collect();
+    answer(TopicList { topics, time, missing: logs.missing })
 }
 
-fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> Value {
+fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> console::Topic {
     let node = &caller.shell.node;
     let may_see_settings = caller.allows(Operation::DescribeConfigs, ResourceType::Topic, &topic.name);
     let config =
@@ -126,26 +113,25 @@ fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> Value {
     let bytes: Option<i64> = keys.iter().map(|key| logs.bytes.get(key)).sum();
     let local_records: Option<i64> = keys.iter().map(|key| logs.local_records(key)).sum();
 
-    json!({
-        "name": topic.name,
-        "id": topic.id.to_string(),
-        "end": end.map(|end| end.to_string()),
-        "is_internal": topic.is_internal,
-        "partitions": partitions.len(),
-        "replicas": partitions.first().map_or(0, |partition| partition.replicas.len()),
-        "leaderless": leaderless,
-        "under_replicated": under_replicated,
-        "records": records,
-        "bytes": bytes,
-        "local_records": local_records,
-        "remote_bytes": logs.remote.bytes_of(&topic.name),
-        "cleanup": config.as_ref().map(|config| config.cleanup_policy.to_string().replace(',', ", ")),
-        "retention_ms": config.as_ref().map(|config| config.retention_ms),
-        "retention_bytes": config.as_ref().map(|config| config.retention_bytes),
-    })
+    console::Topic {
+        name: topic.name.clone(),
+        status: topic.into(),
+        end: end.map(OffsetText),
+        partitions: partitions.len(),
+        replicas: partitions.first().map_or(0, |partition| partition.replicas.len()),
+        leaderless,
+        under_replicated,
+        records,
+        bytes,
+        local_records,
+        remote_bytes: logs.remote.bytes_of(&topic.name),
+        cleanup: config.as_ref().map(|config| config.cleanup_policy.to_string().replace(',', ", ")),
+        retention_ms: config.as_ref().map(|config| config.retention_ms),
+        retention_bytes: config.as_ref().map(|config| config.retention_bytes),
+    }
 }
 
-pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
+pub(super) async fn partitions(caller: Caller, query: Query) -> Answer<TopicDetails> {
     let admin = caller.client().await?.admin();
     let name = required(&query, "topic")?;
     let topic = admin.describe_topic(name).await.map_err(|error| match error.code() {
@@ -163,7 +149,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
     let mut open = BTreeMap::new();
     for ((key, log), stable) in logs.offsets.iter().zip(stable) {
         if stable.offset < log.end {
-            open.insert(key, stable.offset.to_string());
+            open.insert(key, OffsetText(stable.offset));
         }
     }
 
@@ -171,29 +157,28 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
     for partition in &topic.partitions {
         let key = (topic.name.clone(), partition.index);
         let offsets = logs.offsets.get(&key);
-        partitions.push(json!({
-            "index": partition.index,
-            "leader": (partition.leader >= 0).then_some(partition.leader),
-            "epoch": partition.leader_epoch,
-            "replicas": partition.replicas,
-            "in_sync": partition.isr,
-            "start": offsets.map(|log| log.start.to_string()),
-            "end": offsets.map(|log| log.end.to_string()),
-            "open_transaction": open.get(&key),
-            "bytes": logs.bytes.get(&key),
-            "local_records": logs.local_records(&key),
-            "remote": logs.remote.partitions.get(&key).map(describe_remote),
-        }));
+        partitions.push(console::Partition {
+            index: partition.index,
+            leader: (partition.leader >= 0).then_some(partition.leader),
+            epoch: partition.leader_epoch,
+            status: partition.into(),
+            in_sync: partition.isr.clone(),
+            start: offsets.map(|log| OffsetText(log.start)),
+            end: offsets.map(|log| OffsetText(log.end)),
+            open_transaction: open.get(&key).copied(),
+            bytes: logs.bytes.get(&key).copied(),
+            local_records: logs.local_records(&key),
+            remote: logs.remote.partitions.get(&key).map(Into::into),
+        });
     }
-    Ok(Json(json!({
-        "id": topic.id.to_string(),
-        "is_internal": topic.is_internal,
-        "partitions": partitions,
-        "time": time,
-        "schema_context": SchemaRules::of(caller.shell.image().settings(image::ResourceType::Topic, name)).context,
-        "allowed": allowed::operations(&caller, ResourceType::Topic, name),
-        "missing": logs.missing,
-    })))
+    answer(TopicDetails {
+        status: (&topic).into(),
+        partitions,
+        time,
+        schema_context: SchemaRules::of(caller.shell.image().settings(image::ResourceType::Topic, name)).context,
+        allowed: allowed::operations(&caller, ResourceType::Topic, name),
+        missing: logs.missing,
+    })
 }
 
 #[derive(Deserialize)]
@@ -258,36 +243,27 @@ pub(super) async fn add_partitions(caller: Caller, Json(Growth { topic, total })
     DONE
 }
 
-pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer<Vec<console::Setting>> {
     settings_of(&caller, &ConfigResource::Topic(required(&query, "topic")?.to_owned())).await
 }
 
-pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> Answer {
-    Ok(describe_settings(caller.client().await?.admin().describe_configs(resource, None, true).await?))
-}
-
-pub(super) fn describe_settings(settings: Vec<ConfigEntry>) -> Json<Value> {
-    let settings = settings.into_iter().map(|setting| {
-        json!({
-            "name": setting.name, "value": setting.value, "source": setting.source, "documentation": setting.documentation,
-            "is_secret": setting.is_sensitive,
-        })
-    });
-    Json(settings.collect())
+pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> Answer<Vec<console::Setting>> {
+    let settings = caller.client().await?.admin().describe_configs(resource, None, true).await?;
+    answer(settings.iter().map(Into::into).collect())
 }
 
 /// Returns a value as it would be stored: without its unit.
-pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer {
+pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer<String> {
     let value = units::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
-    Ok(Json(value.map_err(HttpError::invalid)?.into()))
+    answer(value.map_err(HttpError::invalid)?)
 }
 
 /// Says how many records a topic deletes with a new value, or without one by the default.
-pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer {
+pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer<Vec<String>> {
     let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
     let changes = [config_change(required(&query, "name")?.to_owned(), query.get("value").map(str::to_owned))?];
     let admin = caller.client().await?.admin();
-    Ok(Json(cleanup::warnings(&admin, &[(&topic, &changes)], caller.shell.clock().wall.0).await.into()))
+    answer(cleanup::warnings(&admin, &[(&topic, &changes)], caller.shell.clock().wall.0).await)
 }
 
 #[derive(Deserialize)]

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{ResourceType, TransactionDescription, TransactionListing};
+use highwater_client::admin::{ResourceType, TransactionDescription};
+use highwater_common::json::console::{Transaction, TransactionDetails, TransactionList};
+use highwater_common::json::status::TransactionStatus;
 use highwater_common::transaction::is_unfinished;
 use highwater_core::internal_topics::TRANSACTIONS_TOPIC;
 use highwater_kafka::api::leaders::current::PartitionLeader;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, note_missing, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answer, note_missing, part, required};
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {
@@ -34,7 +35,7 @@ fn missing_coordinators(caller: &Caller) -> Option<String> {
         .then(|| format!("{count} of {} partitions of {TRANSACTIONS_TOPIC} have no leader", topic.partitions.len()))
 }
 
-pub(super) async fn list(caller: Caller) -> Answer {
+pub(super) async fn list(caller: Caller) -> Answer<TransactionList> {
     let admin = caller.client().await?.admin();
     let listed = admin.list_transactions().await?;
     let deadline = Instant::now() + PART_WAIT;
@@ -48,21 +49,20 @@ pub(super) async fn list(caller: Caller) -> Answer {
 
     let mut missing: BTreeSet<String> = missing_coordinators(&caller).into_iter().collect();
     let mut transactions = Vec::new();
-    for (TransactionListing { id, state, coordinator, .. }, answer) in listed.iter().zip(answers) {
+    for (listing, answer) in listed.iter().zip(answers) {
         let described = answer.and_then(|answer| note_missing(answer, &mut missing));
-        let topics = described.iter().flat_map(|described| &described.partitions).map(|(topic, _)| topic);
-        transactions.push(json!({
-            "id": id,
-            "state": described.as_ref().map_or(state, |described| &described.state),
-            "coordinator": coordinator,
-            "open_ms": described.as_ref().and_then(|described| open_ms(&caller, described)),
-            "topics": topics.collect::<Vec<_>>(),
-        }));
+        let topics = described.iter().flat_map(|described| &described.partitions).map(|(topic, _)| topic.clone());
+        let status = TransactionStatus {
+            state: described.as_ref().map_or(&listing.state, |described| &described.state).clone(),
+            coordinator: listing.coordinator,
+            open_ms: described.as_ref().and_then(|described| open_ms(&caller, described)),
+        };
+        transactions.push(Transaction { id: listing.id.clone(), status, topics: topics.collect() });
     }
-    Ok(Json(json!({ "transactions": transactions, "missing": missing })))
+    answer(TransactionList { transactions, missing })
 }
 
-pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
+pub(super) async fn describe(caller: Caller, query: Query) -> Answer<TransactionDetails> {
     let admin = caller.client().await?.admin();
     let id = required(&query, "id")?;
     let found = admin.describe_transaction(id).await.map_err(|error| match error.code() {
@@ -72,18 +72,16 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
         _ => error.into(),
     })?;
     let groups = part(Instant::now() + PART_WAIT, "its groups", admin.transaction_groups(&found)).await;
-    Ok(Json(json!({
-        "state": found.state,
-        "producer_id": found.producer_id.to_string(),
-        "epoch": found.producer_epoch,
-        "coordinator": found.coordinator,
-        "timeout_ms": found.timeout.as_millis(),
-        "open_ms": open_ms(&caller, &found),
-        "partitions": found.partitions,
-        "groups": groups.as_deref().unwrap_or_default(),
-        "missing": groups.as_ref().err().as_slice(),
-        "allowed": allowed::operations(&caller, ResourceType::TransactionalId, id),
-    })))
+    answer(TransactionDetails {
+        status: TransactionStatus::new(&found, open_ms(&caller, &found)),
+        producer_id: found.producer_id.to_string(),
+        epoch: found.producer_epoch,
+        timeout_ms: found.timeout.as_millis(),
+        partitions: found.partitions,
+        missing: groups.as_ref().err().into_iter().cloned().collect(),
+        groups: groups.unwrap_or_default(),
+        allowed: allowed::operations(&caller, ResourceType::TransactionalId, id),
+    })
 }
 
 #[derive(Deserialize)]

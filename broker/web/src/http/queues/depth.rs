@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use axum::extract::Path;
+use highwater_common::json::api::QueueDepth;
 use highwater_protocol::error_code::ErrorCode;
-use serde_json::{Value, json};
 
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
-use crate::http::extract::{Json, Query};
+use crate::http::extract::{Json, Query, Sorted};
 
 /// `GET /v1/queues/{group}`
 pub(in crate::http) async fn depth(
     caller: Caller,
     Path(group): Path<String>,
     query: Query,
-) -> Result<Json<Value>, HttpError> {
+) -> Result<Json<Sorted<QueueDepth>>, HttpError> {
     query.allow(&[])?;
     let admin = caller.client().await?.admin();
     // A group that does not exist has no offsets, and would pass for an empty queue.
@@ -29,5 +29,5 @@ pub(in crate::http) async fn depth(
         };
         *topics.entry(topic).or_default() += depth;
     }
-    Ok(Json(json!({ "group": group, "depth": topics.values().sum::<i64>(), "topics": topics })))
+    Ok(Json(Sorted(QueueDepth { group, depth: topics.values().sum(), topics })))
 }

@@ -7,14 +7,15 @@ use axum::extract::{Path, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
+use highwater_common::json::api::{self, ReceiptText, ReceivedTrailer, UnreadableRecord};
 use highwater_common::json::http::Format;
 use highwater_features::record_schemas::{Decoder, SchemaIds, reserve_for_json};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::limits::SMALL_BYTES;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::Value;
 use tokio::sync::oneshot;
 
 use super::{check_group, lock_time, number};
@@ -36,15 +37,6 @@ pub(in crate::http) struct ReceiveBody {
     max: Option<Value>,
     wait_ms: Option<Value>,
     lock_ms: Option<Value>,
-}
-
-/// A record in the answer.
-#[derive(Serialize)]
-struct RecordWithReceipt<Record> {
-    #[serde(flatten)]
-    record: Record,
-    attempt: i32,
-    receipt: String,
 }
 
 impl ReceiveBody {
@@ -207,19 +199,24 @@ fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room
         match record {
             Ok(record) => {
                 let record = stored(record);
-                let _memory = reserve_for_json(&record, usize::MAX).map_err(|error| HttpError::busy(error.to_string()))?;
+                let _memory =
+                    reserve_for_json(&record, usize::MAX).map_err(|error| HttpError::busy(error.to_string()))?;
                 let record = match &mut decoder {
                     Some(decoder) => decoder.decode(&topic, record),
                     None => record.into(),
                 };
                 let record = format.object(&topic, receipt.partition(), &record);
-                answer.push(&RecordWithReceipt { record, attempt, receipt: receipt.to_string() });
+                answer.push(&api::ReceivedRecord { record, attempt, receipt: ReceiptText(receipt.to_string()) });
             }
-            Err(error) => unreadable.push(json!({
-                "topic": *topic, "partition": receipt.partition(), "offset": receipt.offset().to_string(),
-                "attempt": attempt, "receipt": receipt.to_string(), "error": error.code.name(), "message": error.message,
-            })),
+            Err(error) => unreadable.push(UnreadableRecord {
+                topic: topic.to_string(),
+                partition: receipt.partition(),
+                offset: receipt.offset().into(),
+                attempt,
+                receipt: ReceiptText(receipt.to_string()),
+                error: error.body(),
+            }),
         }
     }
-    Ok(answer.finish(&[("unreadable", Value::Array(unreadable)), ("lock_ms", json!(lock_ms))]))
+    Ok(answer.finish(&ReceivedTrailer { unreadable, lock_ms }))
 }

@@ -7,17 +7,18 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Receipt, Settlement};
+use highwater_common::json::api::{ReceiptText, SettleOutcome, SettleResult, SettleResults};
 use highwater_core::queue::MAX_REASON_BYTES;
 use highwater_kafka::api::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use highwater_protocol::api::ApiKey;
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::{check_group, lock_time, number};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
-use crate::http::extract::{Json, Query};
+use crate::http::extract::{Json, Query, Sorted};
 
 /// Each item is a receipt, or an object with a receipt.
 #[derive(Deserialize)]
@@ -68,13 +69,13 @@ pub(in crate::http) async fn settle(
 
     let mut outcomes = Vec::new();
     for (item, result) in items.iter().zip(results) {
-        let receipt = item.receipt.to_string();
+        let receipt = ReceiptText(item.receipt.to_string());
         outcomes.push(match result.map_err(HttpError::from) {
-            Ok(()) => json!({ "receipt": receipt, "outcome": item.list.name() }),
-            Err(error) => json!({ "receipt": receipt, "error": error.code.name(), "message": error.message }),
+            Ok(()) => SettleResult::Settled { receipt, outcome: item.list.outcome() },
+            Err(error) => SettleResult::Failed { receipt, error: error.body() },
         });
     }
-    Ok((status, Json(json!({ "results": outcomes }))).into_response())
+    Ok((status, Json(Sorted(SettleResults { results: outcomes }))).into_response())
 }
 
 impl SettleBody {
@@ -118,6 +119,15 @@ impl SettleList {
             Self::Retry => "retry",
             Self::Reject => "reject",
             Self::Renew => "renew",
+        }
+    }
+
+    fn outcome(self) -> SettleOutcome {
+        match self {
+            Self::Done => SettleOutcome::Done,
+            Self::Retry => SettleOutcome::Retry,
+            Self::Reject => SettleOutcome::Reject,
+            Self::Renew => SettleOutcome::Renew,
         }
     }
 

@@ -1,7 +1,6 @@
 //! The body of an answer that lists records.
 
 use serde::Serialize;
-use serde_json::Value;
 
 /// A JSON object that begins with the list `records`. Each record is serialized when it is added, so that the caller
 /// can stop at a size, and no record is kept twice.
@@ -33,16 +32,14 @@ impl RecordsAnswer {
         self.count += 1;
     }
 
-    /// Adds these fields after the records, in this order, and returns the body.
-    pub(in crate::http) fn finish(mut self, fields: &[(&str, Value)]) -> Vec<u8> {
+    /// Adds the fields of a struct after the records, and returns the body. The struct must have at least one field.
+    pub(in crate::http) fn finish(mut self, trailer: &impl Serialize) -> Vec<u8> {
         self.json.push(b']');
-        for (name, value) in fields {
-            self.json.push(b',');
-            self.serialize(name);
-            self.json.push(b':');
-            self.serialize(value);
-        }
-        self.json.extend(b"}\n");
+        // The trailer's closing brace ends the body, and a comma replaces its opening brace.
+        let opening_brace = self.json.len();
+        self.serialize(trailer);
+        self.json[opening_brace] = b',';
+        self.json.push(b'\n');
         self.json.shrink_to_fit();
         self.json
     }

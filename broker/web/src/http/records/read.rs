@@ -8,11 +8,11 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
+use highwater_common::json::api::PageTrailer;
 use highwater_common::position::Position;
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::memory::UNRESERVED_BYTES;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::answer::RecordsAnswer;
@@ -132,14 +132,12 @@ pub(in crate::http) async fn records(
         }
     }
 
-    let mut fields = Vec::new();
-    if format.decodes() {
-        fields.push(("undecoded", json!(undecoded)));
-    }
-    fields.push(("next", json!(next.to_string())));
-    fields.push(("start", json!(log.start.to_string())));
-    fields.push(("end", json!(log.end.to_string())));
-    let body = answer.finish(&fields);
+    let body = answer.finish(&PageTrailer {
+        undecoded: format.decodes().then_some(undecoded),
+        next: next.into(),
+        start: log.start.into(),
+        end: log.end.into(),
+    });
 
     reader.caller.memory.keep_reserved(memory);
     Ok(([(CONTENT_TYPE, "application/json")], body).into_response())

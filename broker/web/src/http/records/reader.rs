@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use highwater_client::Client;
 use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
+use highwater_common::json::api::Failure;
 use highwater_common::position::Position;
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::security::quotas::QuotaKey;
@@ -30,7 +31,6 @@ use highwater_services::base::memory::{Reservation, reserve_within};
 use highwater_services::read;
 use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::find_topic;
@@ -79,8 +79,8 @@ impl TopicPartition {
     }
 
     /// Returns the data of the event that reports an error of this partition.
-    pub(super) fn failure(&self, error: &HttpError) -> Value {
-        json!({ "topic": self.topic.name, "partition": self.index, "error": error.code.name(), "message": error.message })
+    pub(super) fn failure(&self, error: &HttpError) -> Failure {
+        Failure { error: error.body(), topic: Some(self.topic.name.clone()), partition: Some(self.index) }
     }
 
     fn error(&self, code: ErrorCode) -> HttpError {

@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use highwater_common::json::api::{SearchEnd, SearchEndReason, SearchProgress};
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::limits::WRITE_STALL;
 use highwater_services::base::platform;
-use serde_json::{Value, json};
 
 use super::cursor::Cursor;
 use super::filter;
@@ -184,9 +184,8 @@ impl Search {
             std::thread::yield_now();
         }
 
-        let mut end = self.progress();
-        end["reason"] = json!(if self.next_partition().is_some() { "max" } else { "done" });
-        self.events.named("end", &end);
+        let reason = if self.next_partition().is_some() { SearchEndReason::Max } else { SearchEndReason::Done };
+        self.events.named("end", &SearchEnd { progress: self.progress(), reason });
         self.send(stream).await
     }
 
@@ -252,24 +251,21 @@ impl Search {
         Ok(())
     }
 
-    fn progress(&self) -> Value {
+    fn progress(&self) -> SearchProgress {
         let left: i64 = self.partitions.iter().map(|search| search.left.end - search.left.start).sum();
         let unfinished = self.partitions.iter().filter(|search| !search.is_finished());
         let positions = unfinished.map(|search| (&search.partition, search.position(self.direction)));
         let cursor = Cursor::of(positions).to_string();
 
-        let mut progress = json!({
-            "scanned": self.total - left,
-            "matched": self.matched,
-            "bytes": self.bytes,
-            "total": self.total,
-            "elapsed_ms": self.started.elapsed().as_millis(),
-            "cursor": if cursor.is_empty() { None } else { Some(cursor) },
-        });
-        if self.format.decodes() {
-            progress["undecoded"] = json!(self.undecoded);
+        SearchProgress {
+            scanned: self.total - left,
+            total: self.total,
+            matched: self.matched,
+            undecoded: self.format.decodes().then_some(self.undecoded),
+            bytes: self.bytes,
+            elapsed_ms: self.started.elapsed().as_millis(),
+            cursor: if cursor.is_empty() { None } else { Some(cursor) },
         }
-        progress
     }
 }
 

@@ -15,6 +15,7 @@ use axum::response::Response;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use highwater_common::json::api::{Gap, PositionEvent, Undecoded};
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
 use highwater_core::controller::image::{Image, Topic};
@@ -22,7 +23,6 @@ use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::Party;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::cursor::Cursor;
@@ -490,7 +490,7 @@ impl Tail {
                 };
                 // Without a filter, the records themselves say so.
                 if scanned.undecoded > 0 && !filter.is_empty() {
-                    let count = json!({ "topic": topic.name, "partition": index, "records": scanned.undecoded });
+                    let count = Undecoded { topic: &topic.name, partition: *index, records: scanned.undecoded };
                     events.named("undecoded", &count);
                 }
                 if let Some(error) = &scanned.failure {
@@ -548,7 +548,7 @@ impl Tail {
         self.id_due = None;
         self.offsets_since_id = 0;
         if self.events.len() == 0 && self.is_event_source {
-            self.events.named("position", &json!({}));
+            self.events.named("position", &PositionEvent {});
         }
         let offsets = self.partitions.iter().map(|tail| (&tail.partition, tail.resume_offset()));
         self.events.id(&Cursor::of(offsets).to_string());
@@ -587,8 +587,7 @@ impl PartitionTail {
             && from < to
         {
             let TopicPartition { topic, index } = &self.partition;
-            let gap =
-                json!({ "topic": topic.name, "partition": index, "from": from.to_string(), "to": to.to_string() });
+            let gap = Gap { topic: &topic.name, partition: *index, from: from.into(), to: to.into() };
             events.named("gap", &gap);
         }
     }

@@ -16,6 +16,8 @@ use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use highwater_common::json::api::NumberedError;
+use highwater_common::json::sorted;
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, RegistryError, SubjectName, Version, context_name};
 use highwater_features::registry::Reader;
@@ -125,7 +127,8 @@ pub(super) async fn translate_errors(State(port): State<Port>, request: Request,
 
 /// A message may quote the caller's text.
 fn error_body(number: u16, message: &str) -> String {
-    json!({ "error_code": number, "message": &message[..message.floor_char_boundary(MESSAGE_BYTES)] }).to_string()
+    let message = &message[..message.floor_char_boundary(MESSAGE_BYTES)];
+    sorted(&NumberedError { error_code: number, message }).to_string()
 }
 
 async fn answer(port: &Port, request: Request) -> CallResult {

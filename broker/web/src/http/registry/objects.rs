@@ -1,54 +1,21 @@
 //! A schema as JSON, with or without one of its versions.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use axum::http::HeaderName;
 use axum::http::header::USER_AGENT;
+use highwater_common::json::api::{SchemaReference, StoredSchema, VersionFields};
 use highwater_core::controller::registry::{Code, Definition, Reference, RegistryError, SubjectName, Version};
 use highwater_features::registry::{parse_with, parsed};
 use highwater_schema::{Form, Format};
-use serde::Serialize;
-use serde_json::value::RawValue;
 
 use super::{Call, CallResult, reply, reply_text};
 use crate::http::extract::header;
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
+/// The JSON of a schema, with the definition from which other formats of its text are printed.
 pub(super) struct SchemaObject<'a> {
-    #[serde(flatten)]
-    version: Option<VersionFields>,
-    id: i32,
-    guid: String,
-    schema_type: &'a str,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    references: Vec<ReferenceObject<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    metadata: Option<&'a RawValue>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rule_set: Option<&'a RawValue>,
-    schema: Cow<'a, str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) max_id: Option<i32>,
-    #[serde(skip)]
+    pub(super) json: StoredSchema<'a>,
     definition: &'a Arc<Definition>,
-}
-
-#[derive(Serialize)]
-struct VersionFields {
-    subject: String,
-    version: i32,
-    ts: i64,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    deleted: bool,
-}
-
-#[derive(Serialize)]
-struct ReferenceObject<'a> {
-    name: &'a str,
-    subject: String,
-    version: i32,
 }
 
 impl<'a> SchemaObject<'a> {
@@ -57,9 +24,9 @@ impl<'a> SchemaObject<'a> {
         let base = if context == call.context { context } else { "" };
         let mut references = Vec::with_capacity(definition.references.len());
         for Reference { name, target } in &definition.references {
-            references.push(ReferenceObject { name, subject: target.subject.within(base), version: target.number });
+            references.push(SchemaReference { name, subject: target.subject.within(base), version: target.number });
         }
-        Self {
+        let json = StoredSchema {
             version: None,
             id,
             guid: definition.guid().to_string(),
@@ -69,30 +36,31 @@ impl<'a> SchemaObject<'a> {
             rule_set: serde_json::from_str(&definition.rule_set).ok(),
             schema: definition.text.as_str().into(),
             max_id: None,
-            definition,
-        }
+        };
+        Self { json, definition }
     }
 
     pub(super) fn of_version(call: &Call, subject: &SubjectName, version: &'a Version) -> Self {
         let &Version { number, id, time_ms, is_deleted, ref definition } = version;
         let fields = VersionFields { subject: subject.to_string(), version: number, ts: time_ms, deleted: is_deleted };
-        Self { version: Some(fields), ..Self::of_schema(call, &subject.context, id, definition) }
+        let Self { json, definition } = Self::of_schema(call, &subject.context, id, definition);
+        Self { json: StoredSchema { version: Some(fields), ..json }, definition }
     }
 
     /// Answers with the object, or with its text alone, in the form that `format` asks for.
     pub(super) async fn reply(mut self, call: Call, only_text: bool) -> CallResult {
-        call.memory.reserve(self.schema.len()).await?;
+        call.memory.reserve(self.json.schema.len()).await?;
 
         let names = [USER_AGENT, HeaderName::from_static("confluent-client-version")];
         let is_java = names
             .iter()
             .filter_map(|name| header(&call.headers, name))
             .any(|text| text.to_lowercase().contains("java/"));
-        let form = match (call.format.as_str(), Format::from_name(self.schema_type)) {
+        let form = match (call.format.as_str(), Format::from_name(self.json.schema_type)) {
             ("serialized", Some(Format::Protobuf)) => Some(Form::Serialized),
             ("resolved", Some(Format::Avro)) => Some(Form::Resolved),
             // docs/decisions/0010 has the reason.
-            (_, Some(Format::Protobuf)) if is_java && self.schema.contains("map") => Some(Form::WithEntries),
+            (_, Some(Format::Protobuf)) if is_java && self.json.schema.contains("map") => Some(Form::WithEntries),
             _ => None,
         };
         if let Some(form) = form {
@@ -104,11 +72,11 @@ impl<'a> SchemaObject<'a> {
                     RegistryError::new(Code::TooLarge, format!("cannot print the schema in that format: {error}"))
                 })
             });
-            self.schema = printed.await?.into();
+            self.json.schema = printed.await?.into();
         }
         if form == Some(Form::Resolved) {
-            self.references.clear();
+            self.json.references.clear();
         }
-        Ok(if only_text { reply_text(self.schema.into_owned()) } else { reply(&self) })
+        Ok(if only_text { reply_text(self.json.schema.into_owned()) } else { reply(&self.json) })
     }
 }

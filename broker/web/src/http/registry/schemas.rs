@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use highwater_common::json::api::{ContextId, SubjectVersion};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{
     Code, RegistryError, StoredSchema, Subject, SubjectName, Version, VersionName,
@@ -9,7 +10,6 @@ use highwater_core::controller::registry::{
 use highwater_features::mirror::state::fetch_from_source;
 use highwater_features::registry::Reader;
 use highwater_schema::frame::SchemaId;
-use serde_json::json;
 use uuid::Uuid;
 
 use super::objects::SchemaObject;
@@ -58,7 +58,7 @@ pub(super) async fn list(mut call: Call) -> CallResult {
     // Many callers who do not read would otherwise each have a large answer made for them.
     call.memory.reserve(bytes.min(LISTED_SCHEMA_BYTES) * 5 / 4 + page.len() * FIELD_BYTES).await?;
     let objects: Vec<_> =
-        page.into_iter().map(|(name, version)| SchemaObject::of_version(&call, name, version)).collect();
+        page.into_iter().map(|(name, version)| SchemaObject::of_version(&call, name, version).json).collect();
     Ok(reply(&objects))
 }
 
@@ -98,7 +98,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResul
         IdAnswer::Versions => {
             let mut versions = Vec::new();
             for holder in shown_holders(reader, &schema, or_deleted) {
-                versions.push(json!({ "subject": holder.subject.to_string(), "version": holder.number }));
+                versions.push(SubjectVersion { subject: holder.subject.to_string(), version: holder.number });
             }
             call.reply_page(versions)
         }
@@ -109,7 +109,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: IdAnswer) -> CallResul
                 Some(version) => SchemaObject::of_version(&call, &subject, version),
                 None => SchemaObject::of_schema(&call, &subject.context, id, &schema.definition),
             };
-            object.max_id = wants_max_id.then(|| image.registry.highest_id(&subject.context));
+            object.json.max_id = wants_max_id.then(|| image.registry.highest_id(&subject.context));
             object.reply(call, part == IdAnswer::Text).await
         }
     }
@@ -193,7 +193,7 @@ pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> CallResult {
         for (context, id) in registry.ids_of(guid) {
             let Some(schema) = registry.schema(context, id) else { continue };
             if schema.holders().any(|holder| reader.sees(&holder.subject)) {
-                ids.push(json!({ "context": context, "id": id }));
+                ids.push(ContextId { context: context.to_owned(), id });
             }
         }
         Ok(ids)

@@ -1,9 +1,11 @@
 //! The routes under `/config` and `/mode`. Without a subject, they belong to a context.
 
+use highwater_common::json::api::{ConfigOptions, NewConfig, RegistryMode, StoredConfig};
+use highwater_common::json::sorted;
 use highwater_core::controller::registry::{Code, Config, Mode, Registry, RegistryError, SubjectName, SubjectSettings};
 use highwater_features::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 use highwater_protocol::acl::Operation;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::{Call, CallResult, reply};
 use crate::http::limits::SCHEMA_EXTRA_BYTES;
@@ -24,7 +26,7 @@ pub(super) async fn get(mut call: Call, setting: SettingKind, subject: Option<&s
         let registry = &reader.image.registry;
         if wants_in_force { Ok(in_force(registry, &name)) } else { setting.check_set(&name, registry.settings(&name)) }
     });
-    Ok(reply(&setting.object(settings.await?, "compatibilityLevel")))
+    Ok(reply(&setting.stored(settings.await?)))
 }
 
 pub(super) async fn put(mut call: Call, setting: SettingKind, subject: Option<&str>) -> CallResult {
@@ -36,7 +38,7 @@ pub(super) async fn put(mut call: Call, setting: SettingKind, subject: Option<&s
         SettingKind::Mode => SubjectSettings { config: Config::default(), mode: Some(read_mode(&body, &name)?.into()) },
     };
 
-    let object = setting.object(given, "compatibility");
+    let object = setting.given(given);
     let merge = move |before: SubjectSettings| {
         Ok(SubjectSettings { config: given.config.or(before.config), mode: given.mode.or(before.mode) })
     };
@@ -62,7 +64,7 @@ pub(super) async fn delete(mut call: Call, setting: SettingKind, subject: Option
     let now = in_force(&call.writer.reader.image.registry, &name);
     let compatibility = before.config.compatibility.or(now.config.compatibility);
     let before = SubjectSettings { config: Config { compatibility, ..before.config }, mode: before.mode.or(now.mode) };
-    Ok(reply(&setting.object(before, "compatibilityLevel")))
+    Ok(reply(&setting.stored(before)))
 }
 
 impl SettingKind {
@@ -80,20 +82,32 @@ impl SettingKind {
         Err(RegistryError::new(code, message))
     }
 
-    /// The field for the level has one name in a PUT, and another in a GET.
-    fn object(self, settings: SubjectSettings, level_field: &str) -> Value {
-        if self == Self::Mode {
-            return json!({ "mode": settings.mode().name() });
-        }
+    /// Returns the response to a GET or a DELETE.
+    fn stored(self, settings: SubjectSettings) -> Value {
         let config = settings.config;
-        let policy = POLICIES.iter().find(|(_, is_lenient)| config.is_lenient == Some(*is_lenient));
-        let fields = [
-            (level_field, config.compatibility.map(|_| config.compatibility().name().into())),
-            ("normalize", config.normalize.map(Value::from)),
-            ("compatibilityPolicy", policy.map(|(name, _)| (*name).into())),
-        ];
-        fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+        match self {
+            Self::Config => sorted(&StoredConfig { compatibility_level: level(config), options: options(config) }),
+            Self::Mode => sorted(&RegistryMode { mode: settings.mode().name() }),
+        }
     }
+
+    /// Returns the response to a PUT, in which the compatibility level has another name.
+    fn given(self, settings: SubjectSettings) -> Value {
+        let config = settings.config;
+        match self {
+            Self::Config => sorted(&NewConfig { compatibility: level(config), options: options(config) }),
+            Self::Mode => self.stored(settings),
+        }
+    }
+}
+
+fn level(config: Config) -> Option<&'static str> {
+    config.compatibility.map(|_| config.compatibility().name())
+}
+
+fn options(config: Config) -> ConfigOptions {
+    let policy = POLICIES.iter().find(|(_, is_lenient)| config.is_lenient == Some(*is_lenient));
+    ConfigOptions { compatibility_policy: policy.map(|(name, _)| *name), normalize: config.normalize }
 }
 
 fn name_of(call: &Call, subject: Option<&str>) -> Result<SubjectName, RegistryError> {

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use highwater_common::json::api::CompatibilityVerdict;
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, RegistryError, Subject, SubjectName, Version};
 use highwater_features::registry::{self, Reader, Scope};
 use highwater_protocol::acl::Operation;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::objects::SchemaObject;
 use super::{Call, CallError, CallResult, reply};
@@ -157,14 +158,11 @@ pub(super) async fn test(mut call: Call, subject: &str, number: Option<&str>) ->
         Err(error) => return Err(CallError::Registry(error)),
     };
 
-    let mut answer = json!({ "is_compatible": problems.is_empty() });
-    if is_verbose {
-        answer["messages"] = problems.into();
-    }
-    if is_verbose && !warnings.is_empty() {
-        answer["warnings"] = warnings.into();
-    }
-    Ok(reply(&answer))
+    Ok(reply(&CompatibilityVerdict {
+        is_compatible: problems.is_empty(),
+        messages: is_verbose.then_some(problems),
+        warnings: (is_verbose && !warnings.is_empty()).then_some(warnings),
+    }))
 }
 
 pub(super) async fn delete(mut call: Call, subject: &str) -> CallResult {

@@ -8,4 +8,4 @@ mod write;
 pub use encode::{Encoder, Encoders};
 pub use read::{ParseError, Parser};
 pub use rest_proxy::Embedded;
-pub use write::{DecodedRecord, Decoding, Encoding, Format};
+pub use write::{DecodedRecord, Decoding, Encoding, Format, RecordObject};

@@ -1,14 +1,15 @@
 //! A record as JSON. Offsets are strings, because JavaScript rounds integers above 2⁵³, and values are never parsed into numbers.
 
+use std::borrow::Cow;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use highwater_protocol::records::record::{Header, Record};
-use serde::ser::{Serialize, SerializeMap, Serializer};
+use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
-use crate::json::{Choices, SchemaName, text_or_base64};
+use crate::json::{Choices, OffsetText, SchemaName, text_or_base64};
 
 /// How a reader wants values.
 #[derive(Clone, Copy)]
@@ -52,6 +53,93 @@ pub enum Decoding {
     Failed(String),
 }
 
+/// A record. It has one form of the key, and one of the value.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Record"))]
+pub struct RecordObject<'a> {
+    topic: &'a str,
+    partition: i32,
+    offset: OffsetText,
+    /// Milliseconds since 1970.
+    timestamp: i64,
+    #[serde(flatten)]
+    key: KeyFields<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_schema: Option<SchemaName<'a>>,
+    /// Why a key that names a schema is in `key_base64`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_error: Option<&'a str>,
+    #[serde(flatten)]
+    value: ValueFields<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_schema: Option<SchemaName<'a>>,
+    /// Why a value that names a schema is in `value_base64`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_error: Option<&'a str>,
+    #[cfg_attr(test, schemars(with = "Vec<HeaderPair<'a>>"))]
+    headers: Headers<'a>,
+}
+
+/// The forms of a key, of which exactly one is set.
+#[derive(Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+struct KeyFields<'a> {
+    /// The key as text or null, unless it is not UTF-8. With `as=schema`, a decoded key is any JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "Option<serde_json::Value>"))]
+    key: Option<ReadableKey<'a>>,
+    /// A key that is not UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(extend("contentEncoding" = "base64")))]
+    key_base64: Option<String>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum ReadableKey<'a> {
+    Text(Option<&'a str>),
+    Json(&'a RawValue),
+}
+
+/// The forms of a value, of which exactly one is set, and its size.
+#[derive(Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+struct ValueFields<'a> {
+    /// The whole size of a value that `preview` has cut.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_bytes: Option<usize>,
+    /// A value that is JSON. Null is a tombstone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<&'a RawValue>,
+    /// A value that is text, but not JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_text: Option<&'a str>,
+    /// A value that is neither JSON nor text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(extend("contentEncoding" = "base64")))]
+    value_base64: Option<String>,
+}
+
+/// A name, which is text, and a value.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Header"))]
+struct HeaderPair<'a>(Cow<'a, str>, HeaderValue<'a>);
+
+/// The value of a header: text, null, or bytes that are not UTF-8.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(untagged, deny_unknown_fields)]
+enum HeaderValue<'a> {
+    Text(&'a str),
+    Null,
+    Bytes {
+        #[cfg_attr(test, schemars(extend("contentEncoding" = "base64")))]
+        base64: String,
+    },
+}
+
 impl From<Record> for DecodedRecord {
     fn from(record: Record) -> Self {
         Self { record, key: Decoding::Plain, value: Decoding::Plain }
@@ -69,14 +157,14 @@ impl DecodedRecord {
 }
 
 impl Decoding {
-    fn write<M: SerializeMap>(&self, [schema, error]: [&str; 2], object: &mut M) -> Result<(), M::Error> {
-        match self {
-            Self::Plain => Ok(()),
-            Self::Done { id, format, choices, .. } => {
-                object.serialize_entry(schema, &SchemaName::new(*id, *format, choices))
-            }
-            Self::Failed(why) => object.serialize_entry(error, why),
-        }
+    fn schema(&self) -> Option<SchemaName<'_>> {
+        let Self::Done { id, format, choices, .. } = self else { return None };
+        Some(SchemaName::new(*id, *format, choices))
+    }
+
+    fn error(&self) -> Option<&str> {
+        let Self::Failed(why) = self else { return None };
+        Some(why)
     }
 }
 
@@ -87,8 +175,28 @@ impl Format {
     }
 
     /// Returns the object of a record for serde, so that a caller can add fields to it.
-    pub fn object<'a>(self, topic: &'a str, partition: i32, record: &'a DecodedRecord) -> impl Serialize + 'a {
-        Formatted { format: self, topic, partition, record }
+    pub fn object<'a>(self, topic: &'a str, partition: i32, decoded: &'a DecodedRecord) -> RecordObject<'a> {
+        let Record { offset, timestamp, key, value, headers } = &decoded.record;
+        let value = match value {
+            Some(value) if decoded.value.error().is_some() => {
+                Self { encoding: Encoding::Base64, ..self }.value_fields(value)
+            }
+            Some(value) => self.value_fields(value),
+            None => ValueFields { value: Some(RawValue::NULL), ..ValueFields::default() },
+        };
+        RecordObject {
+            topic,
+            partition,
+            offset: OffsetText(*offset),
+            timestamp: *timestamp,
+            key: self.key_fields(key.as_deref(), &decoded.key),
+            key_schema: decoded.key.schema(),
+            key_error: decoded.key.error(),
+            value,
+            value_schema: decoded.value.schema(),
+            value_error: decoded.value.error(),
+            headers: Headers(headers),
+        }
     }
 
     /// Returns the object of a record.
@@ -96,40 +204,35 @@ impl Format {
         serde_json::to_vec(&self.object(topic, partition, record)).expect("its keys are text")
     }
 
-    fn write_key<M: SerializeMap>(
-        self,
-        key: Option<&[u8]>,
-        decoding: &Decoding,
-        object: &mut M,
-    ) -> Result<(), M::Error> {
+    fn key_fields<'a>(self, key: Option<&'a [u8]>, decoding: &'a Decoding) -> KeyFields<'a> {
+        let readable = |key| KeyFields { key: Some(key), ..KeyFields::default() };
+        let in_base64 = |base64| KeyFields { key_base64: Some(base64), ..KeyFields::default() };
         match (decoding, key) {
-            (Decoding::Failed(_), Some(key)) => return object.serialize_entry("key_base64", &STANDARD.encode(key)),
+            (Decoding::Failed(_), Some(key)) => return in_base64(STANDARD.encode(key)),
             (Decoding::Done { json, .. }, _) if self.encoding == Encoding::Schema => {
-                if let Ok(json) = serde_json::from_slice::<&RawValue>(json) {
-                    return object.serialize_entry("key", json);
+                if let Ok(json) = serde_json::from_slice(json) {
+                    return readable(ReadableKey::Json(json));
                 }
             }
             _ => {}
         }
         match key.map(text_or_base64).transpose() {
-            Ok(text) => object.serialize_entry("key", &text),
-            Err(base64) => object.serialize_entry("key_base64", &base64),
+            Ok(text) => readable(ReadableKey::Text(text)),
+            Err(base64) => in_base64(base64),
         }
     }
 
-    fn write_value<M: SerializeMap>(self, whole: &[u8], object: &mut M) -> Result<(), M::Error> {
+    fn value_fields(self, whole: &[u8]) -> ValueFields<'_> {
         let shown = &whole[..whole.len().min(self.preview)];
         let is_cut = whole.len() > self.preview;
-        if is_cut {
-            object.serialize_entry("value_bytes", &whole.len())?;
-        }
+        let size = ValueFields { value_bytes: is_cut.then_some(whole.len()), ..ValueFields::default() };
         let text = match str::from_utf8(shown) {
             _ if self.encoding == Encoding::Base64 => None,
             // The cut is inside a character.
             Err(error) if is_cut && error.error_len().is_none() => str::from_utf8(&shown[..error.valid_up_to()]).ok(),
             text => text.ok(),
         };
-        let Some(text) = text else { return object.serialize_entry("value_base64", &STANDARD.encode(shown)) };
+        let Some(text) = text else { return ValueFields { value_base64: Some(STANDARD.encode(shown)), ..size } };
         let wants_json = matches!(self.encoding, Encoding::Json | Encoding::Schema);
         if wants_json
             && !is_cut
@@ -137,44 +240,13 @@ impl Format {
             // The text `null` must not look like a tombstone.
             && json.get() != "null"
         {
-            return object.serialize_entry("value", json);
+            return ValueFields { value: Some(json), ..size };
         }
-        object.serialize_entry("value_text", text)
+        ValueFields { value_text: Some(text), ..size }
     }
 }
 
-struct Formatted<'a> {
-    format: Format,
-    topic: &'a str,
-    partition: i32,
-    record: &'a DecodedRecord,
-}
-
-impl Serialize for Formatted<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let DecodedRecord { record, key: of_key, value: of_value } = self.record;
-        let Record { offset, timestamp, key, value, headers } = record;
-        let mut object = to.serialize_map(None)?;
-        object.serialize_entry("topic", self.topic)?;
-        object.serialize_entry("partition", &self.partition)?;
-        object.serialize_entry("offset", &offset.to_string())?;
-        object.serialize_entry("timestamp", timestamp)?;
-        self.format.write_key(key.as_deref(), of_key, &mut object)?;
-        of_key.write(["key_schema", "key_error"], &mut object)?;
-        match value {
-            Some(value) if matches!(of_value, Decoding::Failed(_)) => {
-                Format { encoding: Encoding::Base64, ..self.format }.write_value(value, &mut object)?;
-            }
-            Some(value) => self.format.write_value(value, &mut object)?,
-            None => object.serialize_entry("value", &())?,
-        }
-        of_value.write(["value_schema", "value_error"], &mut object)?;
-        object.serialize_entry("headers", &Headers(headers))?;
-        object.end()
-    }
-}
-
-/// Writes one header at a time: as a [`Value`], each needs a hundred times its size.
+/// Converts and writes one header at a time, because a record may have very many.
 struct Headers<'a>(&'a [Header]);
 
 impl Serialize for Headers<'_> {
@@ -183,11 +255,11 @@ impl Serialize for Headers<'_> {
     }
 }
 
-fn header(Header { key, value }: &Header) -> Value {
+fn header(Header { key, value }: &Header) -> HeaderPair<'_> {
     let value = match value.as_deref().map(text_or_base64) {
-        None => Value::Null,
-        Some(Ok(text)) => Value::from(text),
-        Some(Err(base64)) => json!({ "base64": base64 }),
+        None => HeaderValue::Null,
+        Some(Ok(text)) => HeaderValue::Text(text),
+        Some(Err(base64)) => HeaderValue::Bytes { base64 },
     };
-    json!([String::from_utf8_lossy(key), value])
+    HeaderPair(String::from_utf8_lossy(key), value)
 }
