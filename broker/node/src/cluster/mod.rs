@@ -10,7 +10,6 @@ pub(crate) mod identity;
 pub(crate) mod leader_watchers;
 pub(crate) mod leaders;
 pub(crate) mod node_events;
-pub(crate) mod pace;
 pub(crate) mod peer_clocks;
 pub(crate) mod progress;
 pub(crate) mod progress_file;

@@ -21,7 +21,7 @@ use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
 use crate::error::ReplicaError;
 use crate::node::Node;
-use crate::node::effects::PendingResponse;
+use crate::node::coordination::effects::PendingResponse;
 use crate::peer::messages::{self, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 use crate::replica::replies::Reply;
 use crate::replica::typed_reply::TypedReply;

@@ -1,57 +1,20 @@
 //! The node: its identity, its store, the controller's replica, and the replicas that the image assigns to it.
 
-pub(crate) mod backup_tasks;
-mod base_level;
-pub(crate) mod changed_topics;
-mod clock_check;
-pub(crate) mod compaction;
-mod compaction_rolls;
+pub(crate) mod bucket;
+pub(crate) mod cleanup;
 pub(crate) mod controller_client;
-pub(crate) mod copy_rates;
-mod deaf_nodes;
-pub(crate) mod deleted_topics;
-pub(crate) mod directory_check;
-pub(crate) mod disk_account;
-pub(crate) mod disk_limits;
-pub(crate) mod disk_shares;
-pub(crate) mod effects;
-mod faults;
-pub(crate) mod full_disks;
-pub(crate) mod group_backup;
-pub(crate) mod hanging;
+pub(crate) mod coordination;
+pub(crate) mod health;
 pub(crate) mod hosting;
-mod journal_place;
-pub(crate) mod kept_logs;
-pub(crate) mod lag;
-mod leader_balance;
-pub(crate) mod leader_transfer;
-mod link_check;
-pub(crate) mod local_copies;
-pub(crate) mod local_retention;
+pub(crate) mod joining;
+pub(crate) mod leaders;
 pub(crate) mod maintenance;
-mod memory_check;
-mod new_partitions;
-mod other_clusters;
 pub(crate) mod peer_input;
-pub(crate) mod peer_list;
-pub(crate) mod peer_processes;
+pub(crate) mod peers;
 pub(crate) mod periodic;
-pub(crate) mod producer_ids;
-mod producer_limit;
-mod promotions;
-pub(crate) mod queues;
 pub(crate) mod quorum;
-pub(crate) mod recover_cluster;
-pub(crate) mod replaced_files;
-mod retention;
-mod self_check;
+pub(crate) mod space;
 mod start_points;
-mod stuck_disks;
-pub(crate) mod tiering_status;
-pub(crate) mod transfer;
-pub(crate) mod trim;
-mod trimmed_records;
-pub(crate) mod usage;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -85,30 +48,30 @@ use crate::cluster::progress_file::ProgressFile;
 use crate::context::NodeContext;
 use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, ReplicaError};
 use crate::limits::RAFT_TICK_MS;
-use crate::node::clock_check::ClockCheck;
+use crate::node::bucket::tiering_status::RemoteStatuses;
 use crate::node::controller_client::RegistrationState;
-use crate::node::deaf_nodes::DeafNodes;
-use crate::node::deleted_topics::DeletedTopics;
-use crate::node::directory_check::ProgressSaves;
-use crate::node::disk_limits::DiskAccounts;
-use crate::node::disk_shares::DiskShares;
-use crate::node::hanging::HangingCheck;
+use crate::node::coordination::hanging::HangingCheck;
+use crate::node::coordination::producer_ids::ProducerIds;
+use crate::node::coordination::promotions::Promotions;
+use crate::node::coordination::queues::NodeQueues;
+use crate::node::health::clock_check::ClockCheck;
+use crate::node::health::memory_check::NextMemoryWarnings;
+use crate::node::health::self_check::SelfCheck;
+use crate::node::health::send_only_nodes::DeafNodes;
+use crate::node::health::stuck_disks::StuckDisks;
+use crate::node::hosting::deleted_topics::DeletedTopics;
+use crate::node::hosting::new_partitions::NewPartitions;
 use crate::node::hosting::{Hosting, RecoveredLogs};
-use crate::node::journal_place::check_journal_place;
-use crate::node::leader_balance::LeaderBalance;
-use crate::node::memory_check::NextMemoryWarnings;
-use crate::node::new_partitions::NewPartitions;
-use crate::node::other_clusters::OtherClusters;
-use crate::node::peer_list::PeerList;
-use crate::node::peer_processes::PeerProcesses;
+use crate::node::joining::directory_check::ProgressSaves;
+use crate::node::joining::journal_place::check_journal_place;
+use crate::node::joining::other_clusters::OtherClusters;
+use crate::node::joining::recover_cluster::finish_rejoin;
+use crate::node::leaders::leader_balance::LeaderBalance;
+use crate::node::peers::peer_list::PeerList;
+use crate::node::peers::peer_processes::PeerProcesses;
 use crate::node::periodic::PendingWork;
-use crate::node::producer_ids::ProducerIds;
-use crate::node::promotions::Promotions;
-use crate::node::queues::NodeQueues;
-use crate::node::recover_cluster::finish_rejoin;
-use crate::node::self_check::SelfCheck;
-use crate::node::stuck_disks::StuckDisks;
-use crate::node::tiering_status::RemoteStatuses;
+use crate::node::space::disk_limits::DiskAccounts;
+use crate::node::space::disk_shares::DiskShares;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
 use crate::replica::partition::Partition;
@@ -127,7 +90,7 @@ pub struct Node {
     at_producer_limit: Mutex<BTreeSet<String>>,
     /// The logs that are being compacted.
     compacting: Mutex<BTreeSet<LogId>>,
-    cut_segments: Mutex<trimmed_records::CutSegments>,
+    cut_segments: Mutex<cleanup::trimmed_records::CutSegments>,
     /// From when the rate of the scrub counts: its last step, or the end of its pause.
     pub(crate) scrub_budget_since: Mutex<Monotonic>,
     /// When the periodic tasks run next.

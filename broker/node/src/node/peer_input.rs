@@ -14,7 +14,7 @@ use crate::cluster::heartbeats::SilentNode;
 use crate::error::ReplicaError;
 use crate::limits::URGENT_FLUSH_WAIT_MS;
 use crate::node::Node;
-use crate::node::disk_shares::PendingWrite;
+use crate::node::space::disk_shares::PendingWrite;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
 impl Node {

@@ -16,7 +16,7 @@ use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{FENCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS};
 use crate::node::Node;
-use crate::node::copy_rates::NewReplicas;
+use crate::node::hosting::copy_rates::NewReplicas;
 use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_step::RaftReplica;
 

@@ -16,7 +16,7 @@ use super::tasks::{Need, RunningTasks};
 use super::verification::{Losses, Reading, Verification};
 use super::{restore, upload};
 use crate::limits::{MANIFEST_PAUSE_MS, RESTORE_RETRY_MS};
-use crate::node::tiering_status::JobStatus;
+use crate::node::bucket::tiering_status::JobStatus;
 use crate::replica::Replica;
 
 /// A replica in a term in which it leads.

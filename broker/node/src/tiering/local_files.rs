@@ -16,7 +16,7 @@ use super::object_check::{Depth, is_intact};
 use super::owner::confirm_owner;
 use super::upload::upload_again;
 use crate::limits::{CHECKED_OBJECTS, FOLLOWER_UPLOAD_MS};
-use crate::node::local_copies::{Presence, Presences};
+use crate::node::bucket::local_copies::{Presence, Presences};
 use crate::replica::Replica;
 
 /// The next job for the files of one replica.

@@ -57,8 +57,8 @@ use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS, CHECK_JOBS};
 use crate::node::Node;
-use crate::node::local_copies::LocalCopies;
-pub use crate::node::tiering_status::{BucketStatus, Ownership, RemoteStatus};
+use crate::node::bucket::local_copies::LocalCopies;
+pub use crate::node::bucket::tiering_status::{BucketStatus, Ownership, RemoteStatus};
 
 /// All jobs of a node. It stays on one thread.
 #[derive(Default)]

@@ -13,7 +13,7 @@ use super::holds::Marker;
 use super::job::{Job, JobError, back_off_ms};
 use crate::base::bucket::{Bucket, BucketError};
 use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
-use crate::node::tiering_status::{BucketStatus, Ownership};
+use crate::node::bucket::tiering_status::{BucketStatus, Ownership};
 
 /// What `owner` holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,7 +17,7 @@ use super::led::LeadingReplica;
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
-use crate::node::effects::coordinator_partition;
+use crate::node::coordination::effects::coordinator_partition;
 use crate::peer::backups::TaskRequest;
 use crate::peer::groups::GroupsRequest;
 

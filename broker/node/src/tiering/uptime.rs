@@ -11,7 +11,7 @@ use highwater_protocol::ids::{LeaderEpoch, Monotonic};
 
 use super::job::Job;
 use crate::limits::{UPTIME_CONFIRMATION_MS, UPTIME_SLACK_MS, UPTIME_STEP_MS};
-use crate::node::tiering_status::Ownership;
+use crate::node::bucket::tiering_status::Ownership;
 
 /// The state of the job that counts.
 #[derive(Default)]

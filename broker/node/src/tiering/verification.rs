@@ -13,7 +13,7 @@ use super::job::{Job, JobError, back_off_ms};
 use super::led::LeadingReplica;
 use super::object_check::{Depth, is_intact};
 use crate::limits::LOSS_CHECK_MS;
-use crate::node::local_copies::Presence;
+use crate::node::bucket::local_copies::Presence;
 
 /// The rows whose objects are gone or damaged, as of the last verification.
 #[derive(Default)]

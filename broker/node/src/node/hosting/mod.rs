@@ -2,9 +2,15 @@
 //!
 //! Only two things change which replicas there are: a new image (`reconcile.rs`), and a finished segment transfer (`install.rs`).
 
+pub(crate) mod changed_topics;
+pub(crate) mod copy_rates;
+pub(crate) mod deleted_topics;
 mod install;
+pub(crate) mod kept_logs;
+pub(crate) mod new_partitions;
 mod reconcile;
 mod table;
+pub(crate) mod transfer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

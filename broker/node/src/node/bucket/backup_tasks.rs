@@ -1,0 +1,211 @@
+//! The tasks that this node was asked to do for backups. The jobs of the bucket carry them out.
+//!
+//! They are soft state: the node that asks repeats its request, at whichever node leads by then.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, PartitionId};
+
+use crate::base::outbox::Outbox;
+use crate::cluster::leaders::Leader;
+use crate::limits::{RESTORE_MARGIN_BYTES, TASK_MS};
+use crate::node::Node;
+use crate::node::bucket::local_copies::Presence;
+use crate::node::bucket::tiering_status::Ownership;
+use crate::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport, TaskRequest, TaskResponse};
+use crate::peer::messages::{PeerRequest, PeerResponse};
+use crate::replica::replies::Reply;
+
+/// By partition and the id of the request.
+pub(crate) type Tasks = BTreeMap<(PartitionId, u64), Task>;
+
+pub(crate) struct Task {
+    kind: TaskKind,
+    /// The term in which the task began. A later term restarts the task.
+    term: LeaderEpoch,
+    asked_at: Monotonic,
+    /// Until when it keeps its partition closed to producers.
+    closed_until: Monotonic,
+    report: TaskReport,
+}
+
+impl Node {
+    /// Sends a request to a node, which may be this one.
+    pub fn ask_for_task(&self, node_id: i32, request: TaskRequest, outbox: &mut dyn Outbox) -> Reply<TaskResponse> {
+        let read = |response| match response {
+            PeerResponse::BackupTask(response) => Some(response),
+            _ => None,
+        };
+        self.ask_leader(
+            Leader { node_id, epoch: LeaderEpoch::default() },
+            PeerRequest::BackupTask(request),
+            read,
+            outbox,
+        )
+    }
+
+    /// Returns the ids and kinds of the tasks that a partition's leader has yet to finish.
+    pub fn open_tasks(&self, id: PartitionId, term: LeaderEpoch) -> BTreeMap<u64, TaskKind> {
+        let mut open = BTreeMap::new();
+        for ((_, task_id), task) in self.remote.tasks.lock().range((id, 0)..=(id, u64::MAX)) {
+            if task.term == term && !task.report.is_done {
+                open.insert(*task_id, task.kind);
+            }
+        }
+        open
+    }
+
+    /// Changes the report of a task, unless it is forgotten.
+    pub fn report_task(&self, id: PartitionId, task_id: u64, change: impl FnOnce(&mut TaskReport)) {
+        if let Some(task) = self.remote.tasks.lock().get_mut(&(id, task_id)) {
+            change(&mut task.report);
+        }
+    }
+
+    /// Has a partition reject records for a task, unless that has ended meanwhile.
+    pub(crate) fn close_for_task(&self, id: PartitionId, task_id: u64, until: Monotonic) {
+        if let Some(task) = self.remote.tasks.lock().get_mut(&(id, task_id)) {
+            task.closed_until = until;
+        }
+        self.update_closing(id);
+    }
+
+    /// Returns until when any task keeps a partition closed. Two clients may be deleting its topic at once.
+    pub(crate) fn closed_until(&self, id: PartitionId) -> Monotonic {
+        let tasks = self.remote.tasks.lock();
+        let ends = tasks.range((id, 0)..=(id, u64::MAX)).map(|(_, task)| task.closed_until);
+        ends.max().unwrap_or_default()
+    }
+
+    fn update_closing(&self, id: PartitionId) {
+        let Some(replica) = self.data(id.0, id.1) else { return };
+        // The tasks are read under the replica's lock, so that the later of two updates has seen both changes.
+        replica.with_lock(|inner| inner.machine.close_until(self.closed_until(id)));
+    }
+
+    /// Forgets the tasks that are no longer asked for.
+    pub(crate) fn expire_tasks(&self, now: Monotonic) {
+        self.remote.tasks.lock().retain(|_, task| now < task.asked_at.after_ms(TASK_MS).max(task.closed_until));
+    }
+
+    pub(crate) fn answer_task(&self, request: &TaskRequest, now: Monotonic) -> TaskResponse {
+        let mut partitions = Vec::new();
+        for asked in &request.partitions {
+            partitions.push(self.progress_of(request, asked, now).unwrap_or_else(|why| {
+                let mut report = TaskReport::new(asked.id());
+                report.obstacle = Some(format!("node {} {why}", self.identity.node_id));
+                report
+            }));
+        }
+        TaskResponse { partitions, room_bytes: self.room_for_restores() }
+    }
+
+    /// A restore leaves a margin above the floor, so that it stops before producers are rejected.
+    fn room_for_restores(&self) -> u64 {
+        let space = self.store.check_space();
+        let (least, most) = RESTORE_MARGIN_BYTES;
+        let margin = (space.total / 20).clamp(least, most);
+        space.usable().saturating_sub(space.floor).saturating_sub(margin)
+    }
+
+    /// Begins a task if it is new. The error says why this node cannot work on it.
+    fn progress_of(&self, request: &TaskRequest, asked: &TaskReport, now: Monotonic) -> Result<TaskReport, String> {
+        let id = asked.id();
+        let kind = TaskKind::try_from(request.kind).map_err(|_| "has an older release")?;
+        let mut report = TaskReport::new(id);
+        if kind == TaskKind::Reopen {
+            self.remote.tasks.lock().remove(&(id, request.id));
+            self.update_closing(id);
+            report.is_done = true;
+            return Ok(report);
+        }
+        // A partition that is being restored has no records of its own yet, and its backup is the one that it reads.
+        if kind == TaskKind::BackUpLast && self.is_restoring(id) {
+            report.is_done = true;
+            return Ok(report);
+        }
+
+        let status = self.bucket_status();
+        if let Some(failure) = status.failure {
+            return Err(format!("cannot use the bucket: {failure:.500}"));
+        }
+        if status.ownership != Ownership::Ours {
+            return Err("does not see this cluster as the owner of its folder in the bucket".to_owned());
+        }
+
+        let needs_backups = id == CLUSTER_STATE || matches!(kind, TaskKind::BackUp | TaskKind::BackUpLast);
+        if needs_backups && self.remote_config().backup_ms.is_none() {
+            return Err("has no remote.backup.ms".to_owned());
+        }
+
+        let term = if kind == TaskKind::UploadAgain { LeaderEpoch(-1) } else { self.led_term(id)? };
+        if kind == TaskKind::Report {
+            report.is_done = true;
+            report.reach = self.remote.led.lock().get(&id).and_then(|status| status.reach);
+            return Ok(report);
+        }
+
+        let mut tasks = self.remote.tasks.lock();
+        let known = tasks.remove(&(id, request.id)).filter(|task| task.term == term);
+        let is_new = known.is_none();
+        let closed_until = known.as_ref().map_or(Monotonic(0), |task| task.closed_until);
+        report = known.map_or(report, |task| task.report);
+        tasks.insert((id, request.id), Task { kind, term, asked_at: now, closed_until, report: report.clone() });
+        drop(tasks);
+
+        if kind == TaskKind::UploadAgain {
+            report.is_done = self.upload_lost_objects(asked, is_new, now)?;
+        }
+        if is_new {
+            self.remote.wake_jobs();
+        }
+        Ok(report)
+    }
+
+    fn is_restoring(&self, id: PartitionId) -> bool {
+        let serving = self.data(id.0, id.1).and_then(|replica| replica.serving());
+        serving.is_some_and(|serving| serving.view.is_restoring)
+    }
+
+    fn led_term(&self, id: PartitionId) -> Result<LeaderEpoch, &'static str> {
+        if id == CLUSTER_STATE {
+            return self.controller().serving().map(|serving| serving.epoch).ok_or("is not the controller");
+        }
+        match self.data(id.0, id.1).and_then(|replica| replica.serving()) {
+            Some(serving) if serving.view.is_restoring => Err("is still restoring it"),
+            Some(serving) => Ok(serving.epoch),
+            None => Err("does not lead it"),
+        }
+    }
+
+    /// Marks the lost objects whose files are here, if the task is new. Returns whether each has been uploaded.
+    fn upload_lost_objects(&self, asked: &TaskReport, is_new: bool, now: Monotonic) -> Result<bool, &'static str> {
+        let id = asked.id();
+        let Some(replica) = self.data(id.0, id.1) else { return Ok(true) };
+        let manifest = replica.manifest().unwrap_or_default();
+        let local_start = replica.reader().first_offset();
+
+        self.with_presences(id, |presences| {
+            if is_new {
+                for lost in &asked.lost {
+                    for row in manifest
+                        .rows_from(local_start.max(Offset(lost.first)))
+                        .take_while(|row| row.base_offset < lost.next)
+                    {
+                        presences.insert(row.name, Presence::Missing { failed_uploads: 0, upload_at: now });
+                    }
+                }
+            }
+
+            let failures = presences.values().filter_map(|presence| match presence {
+                Presence::Missing { failed_uploads, .. } => Some(*failed_uploads),
+                Presence::Seen { .. } => None,
+            });
+            match failures.min() {
+                None => Ok(true),
+                Some(0) => Ok(false),
+                Some(_) => Err("keeps files that it cannot upload: see `highwater cluster events --level warn`"),
+            }
+        })
+    }
+}

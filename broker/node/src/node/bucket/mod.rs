@@ -1,0 +1,6 @@
+//! What the node shares with the jobs of the bucket.
+
+pub(crate) mod backup_tasks;
+pub(crate) mod local_copies;
+pub(crate) mod replaced_files;
+pub(crate) mod tiering_status;

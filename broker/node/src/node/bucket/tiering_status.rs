@@ -1,0 +1,152 @@
+//! What the jobs of the bucket have found, for retention and for operators.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::task::Waker;
+
+use highwater_core::config::tiering::RemoteConfig;
+use highwater_core::data::DataMachine;
+use highwater_protocol::ids::{Offset, PartitionId, Timestamp};
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::node::Node;
+use crate::node::bucket::backup_tasks::Tasks;
+use crate::node::bucket::local_copies::{LocalCopies, Presences, WaitingTransfer};
+use crate::peer::backups::Reach;
+use crate::replica::Replica;
+
+/// Whose the cluster's folder in the bucket is, by its object `owner`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Ownership {
+    /// This node has no bucket, has not read `owner` yet, or may lack the newest token.
+    #[default]
+    Unknown,
+    /// This cluster's. Only then does the node change objects, and delete files that have a row.
+    Ours,
+    /// `owner` is missing: this is another bucket, or a folder that is not mounted or not shared.
+    Missing,
+    /// Another cluster has written it.
+    Foreign {
+        /// This cluster's own id if the other runs on a copy of its disks; `None` if `owner` is damaged.
+        cluster_id: Option<Uuid>,
+    },
+}
+
+/// The bucket, as a node last saw it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct BucketStatus {
+    /// What `owner` held when it was last read.
+    pub ownership: Ownership,
+    /// Why the last look at it has failed.
+    pub failure: Option<String>,
+    /// The clusters that this one was restored from, and has not taken over.
+    pub foreign_origins: Vec<Uuid>,
+}
+
+/// A partition's records on the disk and in the bucket.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RemoteStatus {
+    /// The length of its segments.
+    pub local_bytes: u64,
+    /// The first offset on the disk, but not below the log start.
+    pub local_start: Offset,
+    /// The length of the objects that have a row.
+    pub remote_bytes: u64,
+    /// The number of rows.
+    pub objects: usize,
+    /// The offset after the last tiered record.
+    pub tiered_to: Option<Offset>,
+    /// The length of the sealed segments that are yet to be uploaded.
+    pub waiting_bytes: u64,
+    /// Since when a segment has been ready without any being uploaded. This and all below only on the leader.
+    pub waiting_since: Option<Timestamp>,
+    /// All records that were committed before then are in the bucket.
+    pub backed_up_at: Option<Timestamp>,
+    /// Since when the jobs know that this replica leads.
+    pub led_since: Option<Timestamp>,
+    /// Why the last job has failed.
+    pub failure: Option<String>,
+    /// It is being restored, and serves nobody.
+    pub is_restoring: bool,
+}
+
+/// The part of [`RemoteStatus`] that only the jobs of a leader know.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct JobStatus {
+    pub(crate) waiting_since: Option<Timestamp>,
+    pub(crate) reach: Option<Reach>,
+    pub(crate) led_since: Option<Timestamp>,
+    pub(crate) failure: Option<String>,
+    pub(crate) missing_objects: Option<String>,
+}
+
+/// Written by the jobs.
+#[derive(Default)]
+pub(crate) struct RemoteStatuses {
+    pub(crate) bucket: Mutex<BucketStatus>,
+    pub(crate) led: Mutex<BTreeMap<PartitionId, JobStatus>>,
+    pub(crate) tasks: Mutex<Tasks>,
+    pub(crate) copies: Mutex<LocalCopies>,
+    pub(crate) waiting_transfers: Mutex<BTreeMap<PartitionId, WaitingTransfer>>,
+    /// Wakes the thread of the jobs. It is `None` from then until they have looked for work.
+    pub(crate) waker: Mutex<Option<Waker>>,
+}
+
+impl RemoteStatuses {
+    /// Has the jobs look for work at once.
+    pub(crate) fn wake_jobs(&self) {
+        let waker = self.waker.lock().take();
+        if let Some(waker) = waker {
+            waker.wake();
+        }
+    }
+}
+
+impl Node {
+    /// Returns the settings in force for the bucket.
+    pub fn remote_config(&self) -> RemoteConfig {
+        RemoteConfig::of(&self.image().broker_settings(self.identity.node_id, self.static_config()))
+    }
+
+    /// Uses what this node knows about the objects of a partition's local files.
+    pub(crate) fn with_presences<T>(&self, id: PartitionId, act: impl FnOnce(&mut Presences) -> T) -> T {
+        let mut copies = self.remote.copies.lock();
+        act(copies.as_of(self.image().bucket.intrusions()).entry(id).or_default())
+    }
+
+    /// Returns what this node last saw of the bucket.
+    pub fn bucket_status(&self) -> BucketStatus {
+        self.remote.bucket.lock().clone()
+    }
+
+    /// Says which objects are gone, if the leader of a partition on this node has found that.
+    pub fn missing_objects(&self) -> Option<String> {
+        self.remote.led.lock().values().find_map(|status| status.missing_objects.clone())
+    }
+
+    /// Returns where the records of a replica are. Asks neither disk nor bucket.
+    pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
+        let manifest = replica.manifest().unwrap_or_default();
+        let segments = replica.reader().segments();
+        let is_tiered = replica.config().tiering.is_enabled;
+        let waiting = segments
+            .iter()
+            .filter(|segment| is_tiered && segment.sealed && segment.next_offset > manifest.untiered_from());
+        let JobStatus { waiting_since, reach, led_since, failure, .. } =
+            self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
+        RemoteStatus {
+            local_bytes: segments.iter().map(|segment| segment.bytes).sum(),
+            local_start: replica.reader().first_offset().max(manifest.log_start),
+            remote_bytes: manifest.bytes(),
+            objects: manifest.rows().len(),
+            tiered_to: (!manifest.rows().is_empty()).then_some(manifest.tiered_to),
+            waiting_bytes: waiting.map(|segment| segment.bytes).sum(),
+            waiting_since,
+            backed_up_at: reach.map(|reach| Timestamp(reach.complete_at)),
+            led_since,
+            failure,
+            is_restoring: replica.committed().is_some_and(|view| view.is_restoring),
+        }
+    }
+}

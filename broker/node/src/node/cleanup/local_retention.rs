@@ -1,0 +1,197 @@
+//! Local retention: each replica of a tiered partition deletes the files that the bucket has.
+//!
+//! The disk is a cache of the bucket, and this is its eviction, oldest first across all partitions:
+//!
+//! 1. List the sealed segments whose objects this node has seen in the bucket.
+//! 2. Choose all that have expired, and then the oldest others until enough space would be free.
+//! 3. Delete those whose objects pass the check of tiering rule 16, since the file may be the last copy. The others
+//!    wait for a later call.
+//! 4. If the chosen files are not enough, roll active segments, so that they can be uploaded and evicted later.
+//!
+//! A log can only lose a prefix. So a segment counts with the newest timestamp up to it, and has expired only if all
+//! before it have. The sort then keeps each log in order, whatever timestamps producers have sent.
+
+use std::sync::Arc;
+
+use highwater_core::data::DataMachine;
+use highwater_core::manifest::Manifest;
+use highwater_protocol::ids::{Offset, Timestamp};
+
+use crate::base::clock::Clock;
+use crate::base::ids::ReplicaKey;
+use crate::base::outbox::Outbox;
+use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
+use crate::node::Node;
+use crate::node::bucket::local_copies::Presence;
+use crate::node::bucket::tiering_status::Ownership;
+use crate::replica::Replica;
+
+/// A file that the bucket has.
+struct TieredSegment {
+    next_offset: Offset,
+    bytes: u64,
+    /// The highest age among this file and the earlier ones, which have to be deleted first.
+    age: Timestamp,
+    is_expired: bool,
+}
+
+impl Node {
+    /// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk is
+    /// nearly full. Call it about once a second.
+    pub fn apply_local_retention(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        // In a folder that is not the cluster's, this node could not read them again (tiering rule 8).
+        if self.bucket_status().ownership != Ownership::Ours {
+            return;
+        }
+        let mut replicas = self.hosting.all_data();
+        replicas.retain(|replica| replica.config().tiering.is_enabled);
+        if planted!(TrimmedWithoutRow) {
+            replicas.iter().for_each(|replica| drop(replica.trim(replica.reader().next_offset())));
+        }
+
+        let mut missing = self.missing_spare_bytes();
+        let is_short = missing > 0;
+        let mut files = Vec::new();
+        for (number, replica) in replicas.iter().enumerate() {
+            let mut segments = tiered_segments(replica, clock.earliest());
+            let Some(last) = segments.last() else { continue };
+            // Files that have to stay make no room.
+            let seen_to =
+                self.checked_end(replica, last.next_offset, |presence| matches!(presence, Presence::Seen { .. }));
+            segments.retain(|segment| segment.next_offset <= seen_to);
+            files.extend(segments.into_iter().map(|segment| (number, segment)));
+        }
+        files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
+
+        let mut below = vec![None; replicas.len()];
+        for (number, segment) in files {
+            if segment.is_expired || missing > 0 {
+                missing = missing.saturating_sub(segment.bytes);
+                below[number] = Some(segment.next_offset);
+            }
+        }
+
+        for (replica, below) in replicas.iter().zip(below) {
+            if let Some(below) = below {
+                let checked = self.checked_end(replica, below, |presence| presence.ask_to_delete(clock.now, is_short));
+                if checked < below {
+                    self.remote.wake_jobs();
+                }
+                self.trim_tiered(replica, checked, is_short, outbox);
+            }
+        }
+        self.roll_for_room(&replicas, missing > 0, outbox);
+    }
+
+    /// Returns how many bytes have to be freed, so that the disk stays well above its floor for the next seconds.
+    pub(crate) fn missing_spare_bytes(&self) -> u64 {
+        let space = self.store.check_space();
+        let spare = space.floor.saturating_add((space.total / 10).min(SPARE_DISK_BYTES));
+        space.floor.saturating_add(spare).saturating_sub(space.usable())
+    }
+
+    /// Whether another node with a replica of this partition has a full disk.
+    pub(crate) fn has_full_replica(&self, key: &ReplicaKey) -> bool {
+        let image = self.image();
+        image
+            .partition(key.topic_id, key.partition)
+            .is_some_and(|partition| partition.nodes().any(|node_id| self.is_full(node_id)))
+    }
+
+    /// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
+    fn checked_end(
+        &self,
+        replica: &Arc<Replica<DataMachine>>,
+        below: Offset,
+        passes: impl Fn(&mut Presence) -> bool,
+    ) -> Offset {
+        if planted!(TrimmedUnchecked) {
+            return below;
+        }
+
+        let manifest = replica.manifest().unwrap_or_default();
+        let rows = manifest.rows_from(replica.reader().first_offset()).take_while(|row| row.base_offset < below.0);
+        self.with_presences(replica.key().partition_id(), |presences| {
+            let mut end = below;
+            for row in rows {
+                if !presences.get_mut(&row.name).is_some_and(&passes) {
+                    end = end.min(row.offsets().start);
+                }
+            }
+            end
+        })
+    }
+
+    /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
+    fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, is_short: bool, outbox: &mut dyn Outbox) {
+        let Some(committed) = replica.published_index() else { return };
+        let Some(log) = self.store.handle(replica.log_id()) else { return };
+
+        let mut durable = committed.min(log.checkpointed_index());
+        if planted!(TrimmedByFoldedRows) {
+            durable = log.checkpointed_index();
+        }
+        if planted!(TrimmedBeforeCheckpoint) {
+            durable = committed;
+        }
+        let safe = replica.manifest().and_then(|manifest| manifest.end_as_of(durable));
+        if safe < Some(below) {
+            self.store.sync_soon(log);
+            outbox.notify_maintenance();
+        }
+        let Some(safe) = safe else { return };
+
+        let below = below.min(safe);
+        // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
+        let trimmed = if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
+        if let Err(error) = trimmed {
+            tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
+        }
+    }
+
+    /// Seals active segments while a disk is short of room, because only sealed ones can be uploaded and deleted.
+    fn roll_for_room(&self, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
+        let mut free = self.store.check_space().free;
+        for replica in replicas {
+            let Some(serving) = replica.serving() else { continue };
+            let Some(manifest) = replica.manifest() else { continue };
+
+            // While earlier segments wait for their upload, one more would not help.
+            let is_next = replica.reader().segments().last().is_some_and(|active| {
+                active.bytes >= EARLY_ROLL_BYTES && active.base_offset <= manifest.untiered_from()
+            });
+            let is_due =
+                is_next && replica.config().tiering.uploads() && (is_short || self.has_full_replica(replica.key()));
+            if is_due && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
+                free -= NEW_SEGMENT_BYTES;
+            }
+        }
+    }
+}
+
+/// Returns the files of a replica that have rows, oldest first.
+fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<TieredSegment> {
+    let manifest = replica.manifest().unwrap_or_default();
+    let config = replica.config().tiering;
+    let segments = replica.reader().segments();
+    let mut left: u64 = segments.iter().map(|segment| segment.bytes).sum();
+    let mut tiered: Vec<TieredSegment> = Vec::new();
+    for segment in segments.iter().take_while(|segment| segment.sealed && segment.next_offset <= manifest.tiered_to) {
+        let Some(age) = age_below(&manifest, segment.next_offset) else { break };
+        let before = tiered.last();
+        let age = before.map_or(age, |before| age.max(before.age));
+        left -= segment.bytes;
+
+        let too_old = config.local_retention_ms >= 0 && now.0.saturating_sub(age.0) > config.local_retention_ms;
+        let too_many = u64::try_from(config.local_retention_bytes).is_ok_and(|limit| left >= limit);
+        let is_expired = (too_old || too_many) && before.is_none_or(|before| before.is_expired);
+        tiered.push(TieredSegment { next_offset: segment.next_offset, bytes: segment.bytes, age, is_expired });
+    }
+    tiered
+}
+
+/// Returns the age of the last records below an offset. A timestamp in the future does not keep them on the disk.
+fn age_below(manifest: &Manifest, end: Offset) -> Option<Timestamp> {
+    let row = manifest.rows_from(Offset(end.0 - 1)).next()?;
+    Some(row.age().min(Timestamp(row.uploaded_at)))
+}

@@ -1,0 +1,113 @@
+//! What follows from a disk that does not respond. Its node cannot hand its leaderships over: a blocked write may hold a replica's
+//! lock, and its own vote waits for the disk. So it says that in its heartbeats, and its peers treat it as lost until the disk is back.
+//!
+//! They do so only if they can do without it. A node alone just waits, and so do nodes that share the stuck storage.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+
+use highwater_core::controller::image::Image;
+use parking_lot::Mutex;
+
+use crate::limits::BLOCKED_HANDOVER_CHECKS;
+use crate::node::Node;
+
+/// The nodes whose disks are stuck.
+#[derive(Default)]
+pub(crate) struct StuckDisks {
+    nodes: Mutex<BTreeMap<i32, Treatment>>,
+    /// Whether there are any, so that a Raft message need not take the lock.
+    has_any: AtomicBool,
+    /// At how many checks in a row a write to the slow disk of this node has blocked a leader.
+    blocked_checks: AtomicU32,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Treatment {
+    Awaited,
+    Ignored,
+}
+
+impl StuckDisks {
+    /// Whether a node counts as lost, so that its Raft messages are dropped.
+    pub(crate) fn ignores(&self, node_id: i32) -> bool {
+        self.treatment(node_id) == Some(Treatment::Ignored)
+    }
+
+    pub(crate) fn remove(&self, node_id: i32) {
+        let mut nodes = self.nodes.lock();
+        nodes.remove(&node_id);
+        self.has_any.store(!nodes.is_empty(), Ordering::Relaxed);
+    }
+
+    fn insert(&self, node_id: i32, treatment: Treatment) {
+        let mut nodes = self.nodes.lock();
+        nodes.insert(node_id, treatment);
+        self.has_any.store(true, Ordering::Relaxed);
+    }
+
+    fn treatment(&self, node_id: i32) -> Option<Treatment> {
+        if !self.has_any.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.nodes.lock().get(&node_id).copied()
+    }
+}
+
+impl Node {
+    /// Notes whether a disk of a node is stuck. The process calls this for its own node. It takes no replica's lock.
+    pub fn set_disk_stuck(&self, node_id: i32, is_stuck: bool) {
+        if planted!(StuckDiskIgnored) {
+            return;
+        }
+        if !is_stuck {
+            return self.stuck_disks.remove(node_id);
+        }
+        let treatment = if self.has_majority_without(node_id) { Treatment::Ignored } else { Treatment::Awaited };
+        self.stuck_disks.insert(node_id, treatment);
+    }
+
+    /// Whether this node has to give up its leaderships for a slow disk, and a write keeps it from that. The disk then counts
+    /// as stuck.
+    pub fn is_handover_blocked(&self) -> bool {
+        self.stuck_disks.blocked_checks.load(Ordering::Relaxed) >= BLOCKED_HANDOVER_CHECKS
+    }
+
+    /// Updates [`Self::is_handover_blocked`].
+    pub(crate) fn check_handover(&self, image: &Image) {
+        let checks = &self.stuck_disks.blocked_checks;
+        let has_slow_disk = self.context.reports.of(self.identity.node_id).is_some_and(|report| report.has_slow_disk);
+        let has_blocked_leader = || {
+            self.led_partitions(image).any(|(led, partition)| partition.replicas.len() > 2 && led.is_still_blocked())
+        };
+        if !(has_slow_disk && has_blocked_leader()) {
+            return checks.store(0, Ordering::Relaxed);
+        }
+        if checks.fetch_add(1, Ordering::Relaxed) + 1 == BLOCKED_HANDOVER_CHECKS {
+            tracing::warn!(
+                "a blocked write keeps this node from handing over, so it sends its clients away; check its data disk"
+            );
+        }
+    }
+
+    /// Whether a node has last said that its disk does not respond.
+    pub fn has_stuck_disk(&self, node_id: i32) -> bool {
+        self.stuck_disks.treatment(node_id).is_some()
+    }
+
+    /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
+    pub fn is_deposed(&self) -> bool {
+        let own = self.identity.node_id;
+        self.stuck_disks.ignores(own) || self.context.reports.of(own).is_some_and(|report| report.is_deaf)
+    }
+
+    /// Whether the other nodes that work are most voters of the controller.
+    fn has_majority_without(&self, node_id: i32) -> bool {
+        let voters = self.image().controller_voters();
+        let others = voters.iter().copied().filter(|voter| *voter != node_id);
+        // A stuck node may hear nobody, because the threads of its sockets wait, too.
+        let may_be_deaf = node_id == self.identity.node_id;
+        let working = others.filter(|voter| (may_be_deaf || self.is_alive(*voter)) && !self.has_stuck_disk(*voter));
+        working.count() * 2 > voters.len()
+    }
+}

@@ -1,0 +1,7 @@
+//! How a node becomes and stays a member of its cluster.
+
+pub(crate) mod base_level;
+pub(crate) mod directory_check;
+pub(crate) mod journal_place;
+pub(crate) mod other_clusters;
+pub(crate) mod recover_cluster;

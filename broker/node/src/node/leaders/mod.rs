@@ -1,0 +1,4 @@
+//! Leadership transfers.
+
+pub(crate) mod leader_balance;
+pub(crate) mod leader_transfer;

@@ -1,0 +1,129 @@
+//! What one node knows about the disk that a prefix uses, and how much it may admit without asking the others.
+
+use std::sync::Arc;
+
+use highwater_protocol::ids::Monotonic;
+use highwater_protocol::limit::Fullness;
+use parking_lot::Mutex;
+
+use crate::limits::{DISK_CREDIT_PERCENT, FULL_PREFIX_BYTES, FULL_PREFIX_MS, TOMBSTONE_PERCENT};
+
+/// The account of one limit. Another value of the limit gets a new account. All bytes are those of all replicas.
+pub struct DiskAccount {
+    limit_bytes: u64,
+    balance: Mutex<Balance>,
+}
+
+#[derive(Default)]
+struct Balance {
+    /// All that was ever reserved.
+    total_bytes: u64,
+    /// How far `total_bytes` may grow without a measurement.
+    credit_end: u64,
+    /// The sum of the reservations that still exist.
+    reserved_bytes: u64,
+    last: Option<MeasuredUse>,
+    /// The least that was stored at any measurement.
+    least_bytes: Option<u64>,
+    /// Until when the prefix counts as full.
+    full_until: Option<Monotonic>,
+    /// Until when the prefix counts as nearly full.
+    near_until: Option<Monotonic>,
+}
+
+/// What a prefix uses in the whole cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct MeasuredUse {
+    /// The bytes in the logs.
+    pub stored_bytes: u64,
+    /// The bytes on their way there. Some may have arrived.
+    pub reserved_bytes: u64,
+    /// When the measurement began.
+    pub at: Monotonic,
+}
+
+/// Bytes that measurements count until it is dropped, which also happens when a request is cancelled.
+pub struct DiskReservation {
+    account: Arc<DiskAccount>,
+    bytes: u64,
+}
+
+impl DiskAccount {
+    pub(crate) fn new(limit_bytes: u64) -> Self {
+        Self { limit_bytes, balance: Mutex::default() }
+    }
+
+    /// Reserves bytes if the credit of this node covers them.
+    pub fn reserve_on_credit(self: &Arc<Self>, bytes: u64) -> Option<DiskReservation> {
+        let mut balance = self.balance.lock();
+        (balance.total_bytes + bytes <= balance.credit_end).then(|| self.add(&mut balance, bytes))
+    }
+
+    /// Reserves bytes that may be written only if a measurement that begins afterwards finds room.
+    pub fn reserve(self: &Arc<Self>, bytes: u64) -> DiskReservation {
+        self.add(&mut self.balance.lock(), bytes)
+    }
+
+    /// Returns the last measurement.
+    pub fn last_use(&self) -> Option<MeasuredUse> {
+        self.balance.lock().last
+    }
+
+    /// Returns the limit for tombstones. They also have room if the limit was set below what was in use.
+    pub fn tombstone_limit_bytes(&self) -> u64 {
+        let base = self.balance.lock().least_bytes.map_or(self.limit_bytes, |least| least.max(self.limit_bytes));
+        base + base / 100 * TOMBSTONE_PERCENT
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.balance.lock().full_until.is_some()
+    }
+
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        let balance = self.balance.lock();
+        balance.near_until.or(balance.full_until).is_some()
+    }
+
+    pub(crate) fn total_bytes(&self) -> u64 {
+        self.balance.lock().total_bytes
+    }
+
+    pub(crate) fn reserved_bytes(&self) -> u64 {
+        self.balance.lock().reserved_bytes
+    }
+
+    /// Renews the credit. It counts from the total at the start of the measurement, which may have missed all later bytes.
+    pub(crate) fn record(&self, used: MeasuredUse, total_at_start: u64, nodes: u64) {
+        let free_bytes = self.limit_bytes.saturating_sub(used.stored_bytes + used.reserved_bytes);
+        let credit_bytes = free_bytes.min(self.limit_bytes / 100 * DISK_CREDIT_PERCENT) / nodes;
+
+        let mut balance = self.balance.lock();
+        if balance.last.is_some_and(|last| last.at > used.at) {
+            return;
+        }
+        balance.credit_end = total_at_start + credit_bytes;
+        balance.last = Some(used);
+        balance.least_bytes = Some(used.stored_bytes.min(balance.least_bytes.unwrap_or(u64::MAX)));
+
+        if used.stored_bytes + FULL_PREFIX_BYTES.max(self.limit_bytes / 100) > self.limit_bytes {
+            balance.full_until = Some(used.at.after_ms(FULL_PREFIX_MS));
+        }
+        if Fullness::of(used.stored_bytes, self.limit_bytes) >= Fullness::Near {
+            balance.near_until = Some(used.at.after_ms(FULL_PREFIX_MS));
+        }
+        balance.full_until.take_if(|until| *until <= used.at);
+        balance.near_until.take_if(|until| *until <= used.at);
+    }
+
+    fn add(self: &Arc<Self>, balance: &mut Balance, bytes: u64) -> DiskReservation {
+        balance.total_bytes += bytes;
+        balance.reserved_bytes += bytes;
+        DiskReservation { account: Arc::clone(self), bytes }
+    }
+}
+
+impl Drop for DiskReservation {
+    fn drop(&mut self) {
+        self.account.balance.lock().reserved_bytes -= self.bytes;
+    }
+}

@@ -1,0 +1,182 @@
+//! Measures the disk that prefixes with a limit use.
+//!
+//! A partition counts as its largest replica, times the number of its replicas. So neither a follower that lags, nor a node that
+//! is down, nor a move makes room or takes any.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use highwater_core::config::topic::{DiskLimit, TopicConfig};
+use highwater_core::controller::image::Image;
+use highwater_core::controller::prefix_limits::PrefixLimits;
+use highwater_protocol::ids::{Monotonic, PartitionId};
+use parking_lot::{Mutex, RwLock};
+use uuid::Uuid;
+
+use super::disk_account::{DiskAccount, MeasuredUse};
+use crate::base::outbox::Outbox;
+use crate::cluster::leaders::Leader;
+use crate::limits::SEGMENT_OVERHEAD_BYTES;
+use crate::node::Node;
+use crate::peer::disk_use::{DiskUse, TopicSizes};
+use crate::peer::messages::{PeerRequest, PeerResponse};
+use crate::replica::replies::Reply;
+
+#[derive(Default)]
+pub(crate) struct DiskAccounts {
+    accounts: RwLock<HashMap<DiskLimit, Arc<DiskAccount>>>,
+    /// The largest replica of each partition, as of the last time that any of its nodes answered.
+    sizes: Mutex<BTreeMap<PartitionId, u64>>,
+    pub(crate) wants_erasure: AtomicBool,
+}
+
+/// A measurement that has begun.
+pub struct DiskMeasurement {
+    /// What all measured prefixes begin with.
+    prefix: String,
+    /// Each limit, and the total of its account at the start.
+    totals: Vec<(DiskLimit, u64)>,
+    at: Monotonic,
+    /// The answers of the other nodes.
+    pub replies: Vec<Reply<DiskUse>>,
+}
+
+impl Node {
+    /// Returns the account of a limit.
+    pub fn disk_account(&self, limit: &DiskLimit) -> Arc<DiskAccount> {
+        if let Some(account) = self.disk_accounts.accounts.read().get(limit) {
+            return Arc::clone(account);
+        }
+        let mut accounts = self.disk_accounts.accounts.write();
+        Arc::clone(accounts.entry(limit.clone()).or_insert_with(|| Arc::new(DiskAccount::new(limit.bytes))))
+    }
+
+    /// Asks the other nodes what they use of these limits.
+    pub fn begin_measurement(&self, limits: &[DiskLimit], now: Monotonic, outbox: &mut dyn Outbox) -> DiskMeasurement {
+        let totals = limits.iter().map(|limit| (limit.clone(), self.disk_account(limit).total_bytes())).collect();
+        let prefix = match limits {
+            [first, rest @ ..] if rest.iter().all(|limit| limit.prefix.starts_with(&first.prefix)) => {
+                first.prefix.clone()
+            }
+            _ => String::new(),
+        };
+
+        let mut replies = Vec::new();
+        for &node_id in self.image().brokers.keys() {
+            if node_id != self.identity.node_id && self.is_alive(node_id) {
+                let node = Leader { node_id, epoch: Default::default() };
+                replies.push(self.ask_leader(node, PeerRequest::DiskUse(prefix.clone()), disk_use_in, outbox));
+            }
+        }
+        DiskMeasurement { prefix, totals, at: now, replies }
+    }
+
+    /// Updates the accounts with the answers that have come. Returns the use of each limit.
+    pub fn finish_measurement(&self, measurement: DiskMeasurement, mut answers: Vec<DiskUse>) -> Vec<MeasuredUse> {
+        answers.push(self.local_disk_use(&measurement.prefix));
+        let largest = largest_replicas(&answers);
+        let image = self.image();
+
+        // The lock is held to the end, or a slower measurement could put older sizes in the place of these.
+        let mut sizes = self.disk_accounts.sizes.lock();
+        sizes.extend(largest);
+        let mut uses = Vec::new();
+        for (limit, total_at_start) in measurement.totals {
+            let used = MeasuredUse {
+                stored_bytes: stored_bytes(&image, &limit.prefix, &sizes),
+                reserved_bytes: answers.iter().filter_map(|answer| answer.reserved_bytes.get(&limit.prefix)).sum(),
+                at: measurement.at,
+            };
+            self.disk_account(&limit).record(used, total_at_start, image.brokers.len().max(1) as u64);
+            uses.push(used);
+        }
+        uses
+    }
+
+    /// Returns the bytes of one replica of a partition, if it was measured.
+    pub fn measured_bytes(&self, topic_id: Uuid, partition: i32) -> Option<u64> {
+        self.disk_accounts.sizes.lock().get(&(topic_id, partition)).copied()
+    }
+
+    /// Forgets the measurements of limits and topics that no longer exist.
+    pub fn forget_old_measurements(&self) {
+        let image = self.image();
+        self.disk_accounts.sizes.lock().retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());
+        self.disk_accounts.accounts.write().retain(|limit, account| {
+            let current = image.limits.get(&limit.prefix).and_then(PrefixLimits::disk);
+            current.as_ref() == Some(limit) || account.reserved_bytes() > 0
+        });
+    }
+
+    /// Whether a prefix of a topic is at its limit. Its owner is then waiting for whatever frees space.
+    pub(crate) fn is_at_disk_limit(&self, config: &TopicConfig) -> bool {
+        config.disk_limits.iter().any(|limit| self.disk_account(limit).is_full())
+    }
+
+    /// Whether a prefix of a topic is near its limit, or at it. Retention and trims then free parts of segments, too.
+    pub(crate) fn is_near_disk_limit(&self, config: &TopicConfig) -> bool {
+        config.disk_limits.iter().any(|limit| self.disk_account(limit).is_nearly_full())
+    }
+
+    /// Returns whether a prefix near its disk limit has asked for [`Node::erase_trimmed`] since the last call.
+    pub fn take_erasure_request(&self) -> bool {
+        self.disk_accounts.wants_erasure.swap(false, Ordering::Relaxed)
+    }
+
+    /// Returns what the topics with a prefix use here. The empty prefix stands for all topics with a limit.
+    pub(crate) fn local_disk_use(&self, prefix: &str) -> DiskUse {
+        let mut used = DiskUse::default();
+        // Reservations come before logs: bytes that move meanwhile then count twice, instead of not at all.
+        for (limit, account) in self.disk_accounts.accounts.read().iter() {
+            if limit.prefix.starts_with(prefix) && account.reserved_bytes() > 0 {
+                *used.reserved_bytes.entry(limit.prefix.clone()).or_default() += account.reserved_bytes();
+            }
+        }
+
+        let image = self.image();
+        for topic in image.topics_with_prefix(prefix) {
+            if prefix.is_empty() && image.limits.of_topic(&topic.name).next().is_none() {
+                continue;
+            }
+            let mut bytes = BTreeMap::new();
+            for replica in topic.partitions.iter().filter_map(|partition| self.data(topic.id, partition.index)) {
+                let segments = replica.reader().segments();
+                let sizes =
+                    segments.iter().map(|segment| segment.bytes + u64::from(segment.sealed) * SEGMENT_OVERHEAD_BYTES);
+                bytes.insert(replica.key().partition, sizes.sum());
+            }
+            used.topics.push(TopicSizes { topic_id: topic.id.as_bytes().to_vec(), bytes });
+        }
+        used
+    }
+}
+
+fn largest_replicas(answers: &[DiskUse]) -> BTreeMap<PartitionId, u64> {
+    let mut sizes = BTreeMap::new();
+    for topic in answers.iter().flat_map(|answer| &answer.topics) {
+        let Ok(topic_id) = Uuid::from_slice(&topic.topic_id) else { continue };
+        for (&partition, &bytes) in &topic.bytes {
+            let largest = sizes.entry((topic_id, partition)).or_default();
+            *largest = bytes.max(*largest);
+        }
+    }
+    sizes
+}
+
+fn stored_bytes(image: &Image, prefix: &str, sizes: &BTreeMap<PartitionId, u64>) -> u64 {
+    let mut total = 0;
+    for topic in image.topics_with_prefix(prefix) {
+        for partition in &topic.partitions {
+            if let Some(bytes) = sizes.get(&(topic.id, partition.index)) {
+                total += bytes * partition.replicas.len() as u64;
+            }
+        }
+    }
+    total
+}
+
+fn disk_use_in(response: PeerResponse) -> Option<DiskUse> {
+    let PeerResponse::DiskUse(used) = response else { return None };
+    Some(used)
+}

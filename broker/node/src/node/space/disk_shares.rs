@@ -1,0 +1,193 @@
+//! Admits records only as far as the disks have room for them.
+//!
+//! A disk shows records only once they are written, and leaders on several nodes fill it at the same time. So each node offers every
+//! leader, itself included, a share of its free space. A leader counts the bytes that it admits, and stops when a share is used up.
+//! Each tick renews the share of its own disk, and each heartbeat that of the sender's. Heartbeats also say how many bytes are still on
+//! their way, so that no space is offered twice.
+//!
+//! Many threads write records at once, as leaders and as followers. Each counts its bytes before it looks at the free
+//! space, so that together they never take the reserve that the journal and the controller's log depend on.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::base::ids::ReplicaKey;
+use crate::limits::DISK_SHARES;
+use crate::node::Node;
+use crate::node::space::full_disks::{follower_reserve, room_for_followers};
+use crate::peer::frame::Heartbeat;
+
+/// The admitted bytes of a node, and the values of that count at which it has to stop.
+pub(crate) struct DiskShares {
+    admitted_bytes: AtomicU64,
+    /// Where its own disk reaches the floor. One batch may cross it, so that the node reports a full disk.
+    floor_at: AtomicU64,
+    /// Where the share of its own disk ends.
+    own_end: AtomicU64,
+    peers: Mutex<BTreeMap<i32, PeerShare>>,
+    /// Where the first share of another node ends, so that a Produce need not take the lock.
+    first_peer_end: AtomicU64,
+    /// The bytes of all [`PendingWrite`]s.
+    writing_bytes: AtomicU64,
+}
+
+/// Records that are about to be written. They count as used space until this is dropped, so drop it after the write.
+pub struct PendingWrite<'a> {
+    shares: &'a DiskShares,
+    bytes: u64,
+}
+
+impl Drop for PendingWrite<'_> {
+    fn drop(&mut self) {
+        self.shares.writing_bytes.fetch_sub(self.bytes, Ordering::AcqRel);
+    }
+}
+
+/// What follows from the last heartbeat of another node.
+pub(crate) struct PeerShare {
+    /// Where the share of its disk ends.
+    end: u64,
+    /// The bytes that it has for the disk of this node.
+    incoming_bytes: u64,
+}
+
+impl Default for DiskShares {
+    fn default() -> Self {
+        Self {
+            admitted_bytes: AtomicU64::new(0),
+            floor_at: AtomicU64::new(u64::MAX),
+            own_end: AtomicU64::new(u64::MAX),
+            peers: Mutex::default(),
+            first_peer_end: AtomicU64::new(u64::MAX),
+            writing_bytes: AtomicU64::new(0),
+        }
+    }
+}
+
+impl DiskShares {
+    /// Sets what another node has said, or forgets that node.
+    pub(crate) fn set_peer(&self, node_id: i32, share: Option<PeerShare>) {
+        let mut peers = self.peers.lock();
+        match share {
+            Some(share) => peers.insert(node_id, share),
+            None => peers.remove(&node_id),
+        };
+        let first_end = peers.values().map(|peer| peer.end).min().unwrap_or(u64::MAX);
+        self.first_peer_end.store(first_end, Ordering::Release);
+    }
+
+    /// Forgets the nodes that were removed. The next heartbeat updates the first end.
+    pub(crate) fn retain_peers(&self, others: &[i32]) {
+        self.peers.lock().retain(|node_id, _| others.contains(node_id));
+    }
+
+    /// The bytes that other leaders have admitted for the disk of this node, and that may not be on it yet.
+    fn incoming_bytes(&self) -> u64 {
+        self.peers.lock().values().fold(0, |sum, peer| sum.saturating_add(peer.incoming_bytes))
+    }
+
+    /// Returns the other nodes whose shares end below this count.
+    fn peers_ending_below(&self, count: u64) -> Vec<i32> {
+        if count <= self.first_peer_end.load(Ordering::Acquire) {
+            return Vec::new();
+        }
+        self.peers.lock().iter().filter(|(_, peer)| peer.end < count).map(|(node_id, _)| *node_id).collect()
+    }
+}
+
+impl Node {
+    /// Counts records that are about to be appended to a partition that is led here, or returns why they do not fit.
+    pub fn admit_records(&self, key: &ReplicaKey, bytes: u64) -> Result<PendingWrite<'_>, String> {
+        if let Some(reason) = self.why_no_room(key) {
+            return Err(reason);
+        }
+        let write = self.begin_write(bytes).ok_or_else(|| self.why_too_large(bytes))?;
+
+        let admitted_bytes = &self.disk_shares.admitted_bytes;
+        loop {
+            let before = admitted_bytes.load(Ordering::Acquire);
+            self.check_shares(key, before, bytes)?;
+            if admitted_bytes.compare_exchange(before, before + bytes, Ordering::AcqRel, Ordering::Acquire).is_ok() {
+                return Ok(write);
+            }
+        }
+    }
+
+    /// Counts records that are about to be written. Returns `None` if they and the other pending writes would take
+    /// space of the reserve.
+    pub(crate) fn begin_write(&self, bytes: u64) -> Option<PendingWrite<'_>> {
+        let shares = &self.disk_shares;
+        // The count comes first, so that a write that ends meanwhile may be subtracted twice, but is not missed.
+        let other_bytes = shares.writing_bytes.fetch_add(bytes, Ordering::AcqRel);
+        let write = PendingWrite { shares, bytes };
+
+        let space = self.store.check_space();
+        if room_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
+            return None;
+        }
+        Some(write)
+    }
+
+    /// The bytes that each leader may add to the disk of this node; `None` if the floor is switched off.
+    pub(crate) fn disk_share(&self) -> Option<u64> {
+        let space = self.store.check_space();
+        if space.floor == 0 {
+            return None;
+        }
+        let usable = space.usable().saturating_sub(self.disk_shares.incoming_bytes());
+        let leaders = (self.peers_count() as u64 + 1).min(DISK_SHARES);
+        if leaders == 1 {
+            return Some(usable.saturating_sub(follower_reserve(&space)));
+        }
+
+        // Leaders may still use their last shares while the next ones are on their way, so these have only half of the space.
+        let above_floor = usable.saturating_sub(space.floor).saturating_sub(space.journal_file) / 2;
+        let below_floor = usable.min(space.floor).saturating_sub(follower_reserve(&space));
+        Some((above_floor + below_floor) / leaders)
+    }
+
+    /// Renews the share of this node's own disk. Call it at each tick.
+    pub(crate) fn renew_own_share(&self) {
+        let shares = &self.disk_shares;
+        // The count comes first, so that a concurrent batch may be subtracted twice, but is not missed.
+        let admitted_bytes = shares.admitted_bytes.load(Ordering::Acquire);
+        let Some(share) = self.disk_share() else { return };
+        let space = self.store.check_space();
+        let above_floor = space.usable().saturating_sub(space.floor);
+
+        shares.floor_at.store(admitted_bytes.saturating_add(above_floor), Ordering::Release);
+        shares.own_end.store(admitted_bytes.saturating_add(share), Ordering::Release);
+    }
+
+    /// Takes the share that a heartbeat offers. The entries that are still on their way to its sender count against it.
+    pub(crate) fn renew_peer_share(&self, node_id: i32, heartbeat: &Heartbeat) {
+        let shares = &self.disk_shares;
+        let admitted_bytes = shares.admitted_bytes.load(Ordering::Acquire);
+        let pending_bytes = self.peer_queue(node_id).map_or(0, |queue| queue.window.pending_bytes());
+        let left = heartbeat.disk_share.unwrap_or(u64::MAX).saturating_sub(pending_bytes);
+        let end = admitted_bytes.saturating_add(left);
+        shares.set_peer(node_id, Some(PeerShare { end, incoming_bytes: heartbeat.pending_bytes }));
+    }
+
+    fn check_shares(&self, key: &ReplicaKey, admitted_bytes: u64, bytes: u64) -> Result<(), String> {
+        let shares = &self.disk_shares;
+        let end = admitted_bytes + bytes;
+        if admitted_bytes > shares.floor_at.load(Ordering::Acquire) || end > shares.own_end.load(Ordering::Acquire) {
+            return Err(self.why_too_large(bytes));
+        }
+
+        self.why_no_majority(key, shares.peers_ending_below(end)).map_or(Ok(()), Err)
+    }
+
+    fn why_too_large(&self, bytes: u64) -> String {
+        let space = self.store.check_space();
+        format!(
+            "the disk has {} bytes free, and {bytes} more, with the records that are being written, could take it \
+             below the floor of {} bytes: free space, or send smaller batches",
+            space.usable(),
+            space.floor
+        )
+    }
+}
