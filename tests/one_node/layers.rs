@@ -57,6 +57,29 @@ fn folders_of_the_node_keep_their_order() {
 }
 
 #[test]
+fn parts_of_the_node_keep_their_order() {
+    let order = "replicas local space controller_client quorum bucket peers hosting health joining leaders cleanup \
+                 coordination maintenance start_points faults heartbeat_sender peer_input";
+    check_order("broker/node/src", "crate::node", order);
+}
+
+/// `Node` once had methods in 45 files, and each of them could reach all its fields.
+#[test]
+fn no_part_of_the_node_can_reach_the_whole_node() {
+    let folder = project().join("broker/node/src/node");
+    for file in sources(&project().join("broker/node/src")) {
+        if file == folder.join("mod.rs") {
+            continue;
+        }
+        let code = code_of(&std::fs::read_to_string(&file).expect("text"));
+        assert!(!code.contains("impl Node "), "{} adds methods to Node: give its state to a part", file.display());
+
+        let names_node = code.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "Node");
+        assert!(!(names_node && file.starts_with(&folder)), "{} uses Node: pass the parts it needs", file.display());
+    }
+}
+
+#[test]
 fn imports_are_found_in_every_form() {
     let source =
         "use crate::{a, b::{self, C}};\nuse super::super::d::E; // crate::no\nfn f() { super::g(crate::h::I) }";

@@ -6,48 +6,46 @@ use uuid::Uuid;
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 use crate::peer::messages::{PeerRequest, PeerResponse, Quorum, QuorumMember};
 use crate::replica::replies::Reply;
 use crate::replica::status::ReplicaProgress;
 
-impl Node {
-    /// Returns the status, from the leader on whichever node.
-    pub fn quorum(&self, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Quorum> {
-        match self.leader(Uuid::nil(), 0) {
-            Some(leader) if leader.node_id != self.identity.node_id => {
-                self.ask_leader(leader, PeerRequest::Quorum(true), quorum_in, outbox)
-            }
-            _ => Reply::ready(self.local_quorum(clock)),
+/// Returns the status, from the leader on whichever node.
+pub(super) fn request_quorum(local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Quorum> {
+    match local.leader(Uuid::nil(), 0) {
+        Some(leader) if leader.node_id != local.node_id() => {
+            local.ask_leader(leader, PeerRequest::Quorum(true), quorum_in, outbox)
         }
+        _ => Reply::ready(local_quorum(local, clock)),
     }
+}
 
-    /// Returns the status if the controller leads on this node.
-    pub(crate) fn local_quorum(&self, clock: Clock) -> Result<Quorum, ReplicaError> {
-        let controller = self.controller();
-        let epoch = controller.state().epoch;
-        let serving = controller.serving().ok_or(ReplicaError::NotLeader { epoch })?;
-        let committed = controller.committed_index().0;
+/// Returns the status if the controller leads on this node.
+pub(super) fn local_quorum(local: &LocalNode, clock: Clock) -> Result<Quorum, ReplicaError> {
+    let controller = local.controller();
+    let epoch = controller.state().epoch;
+    let serving = controller.serving().ok_or(ReplicaError::NotLeader { epoch })?;
+    let committed = controller.committed_index().0;
 
-        let mut members = Vec::new();
-        for ReplicaProgress { node_id, votes, last, .. } in controller.replica_progress() {
-            members.push(QuorumMember { node_id, votes, last: last.0, heard_at: self.heard_at(node_id, clock) });
-        }
-        Ok(Quorum { leader: self.identity.node_id, epoch: serving.epoch.0, committed, members })
+    let mut members = Vec::new();
+    for ReplicaProgress { node_id, votes, last, .. } in controller.replica_progress() {
+        members.push(QuorumMember { node_id, votes, last: last.0, heard_at: last_heard_ms(local, node_id, clock) });
     }
+    Ok(Quorum { leader: local.node_id(), epoch: serving.epoch.0, committed, members })
+}
 
-    /// When a node was last heard, in ms since 1970; -1 for never.
-    fn heard_at(&self, node_id: i32, clock: Clock) -> i64 {
-        if node_id == self.identity.node_id {
-            return clock.wall.0;
-        }
-        let last_heard = self.context.heartbeats.last_heard(node_id);
-        if last_heard == Monotonic(0) {
-            return -1;
-        }
-        let silent_ms = clock.now.0.saturating_sub(last_heard.0);
-        clock.wall.0.saturating_sub(i64::try_from(silent_ms).unwrap_or(i64::MAX))
+/// When a node was last heard, in ms since 1970; -1 for never.
+fn last_heard_ms(local: &LocalNode, node_id: i32, clock: Clock) -> i64 {
+    if node_id == local.node_id() {
+        return clock.wall.0;
     }
+    let last_heard = local.context.heartbeats.last_heard(node_id);
+    if last_heard == Monotonic(0) {
+        return -1;
+    }
+    let silent_ms = clock.now.0.saturating_sub(last_heard.0);
+    clock.wall.0.saturating_sub(i64::try_from(silent_ms).unwrap_or(i64::MAX))
 }
 
 fn quorum_in(response: PeerResponse) -> Option<Quorum> {

@@ -440,7 +440,7 @@ impl Circumstances {
         Self {
             intrusions: image.bucket.intrusions(),
             history: image.bucket.history.number,
-            foreign_origins: job.node.remote.bucket.lock().foreign_origins.len(),
+            foreign_origins: job.node.bucket_status().foreign_origins.len(),
         }
     }
 }

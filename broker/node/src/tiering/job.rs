@@ -98,11 +98,11 @@ impl Job {
     }
 
     pub(super) fn cluster_id(&self) -> Uuid {
-        self.node.identity.cluster_id
+        self.node.identity().cluster_id
     }
 
     pub(super) fn random(&self) -> u64 {
-        (self.node.random.lock())()
+        (self.node.local().random.lock())()
     }
 
     /// Runs `act` with an outbox, once all jobs have taken their step.
@@ -136,7 +136,7 @@ impl Job {
     /// Waits until a further large upload may run. All jobs are polled again after each step of one of them.
     pub(super) async fn upload_slot(&self) -> UploadSlot<'_> {
         let running = &self.shared.large_uploads;
-        let fitting = (self.node.options.memory_bytes / MEMORY_PER_LARGE_UPLOAD).max(1);
+        let fitting = (self.node.local().options.memory_bytes / MEMORY_PER_LARGE_UPLOAD).max(1);
         let most = LARGE_UPLOADS.max(self.node.parallelism()).min(fitting);
         std::future::poll_fn(|_| if running.get() < most { Poll::Ready(()) } else { Poll::Pending }).await;
         running.update(|count| count + 1);

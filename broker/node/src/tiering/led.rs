@@ -136,7 +136,7 @@ impl LedPartition {
         let clock = job.clock();
         let Ok(view) = leader.view() else { return false };
         let has_segment = !view.is_restoring && upload::ready_offsets(job, leader, &view).is_some();
-        if job.node.closed_until(self.id()) <= clock.now {
+        if job.node.backup_tasks().closed_until(self.id()) <= clock.now {
             self.backups.reopen();
         }
         self.tasks.hurry(&mut self.backups, &view);
@@ -148,7 +148,7 @@ impl LedPartition {
         let missing_objects = self.losses.describe(leader);
         let failure =
             self.status.failure.as_ref().or(missing_objects.as_ref()).or(self.sweeps.failure.as_ref()).cloned();
-        job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
+        job.node.tiering_status().set_led(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
         let need = self.tasks.look(job, leader, &self.backups, &self.losses, self.status.failure.as_ref());
         if view.is_restoring {
@@ -250,7 +250,7 @@ async fn untier(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
         .await?;
     let node = &job.node;
     let mut is_current = node.image_includes(node.told_index());
-    let config = node.image().topic_config(&leader.replica.key().topic, node.identity.node_id, node.static_config());
+    let config = node.image().topic_config(&leader.replica.key().topic, node.identity().node_id, node.static_config());
     if planted!(UntieredByOldImage) {
         is_current = true;
     }

@@ -35,7 +35,7 @@ impl FileJob {
         let (topic_id, partition) = id;
         let replica = job.node.data(topic_id, partition)?;
         let manifest = replica.manifest()?;
-        let log_start = job.node.leaders_log_start(id).unwrap_or(manifest.log_start);
+        let log_start = job.node.local_copies().leaders_log_start(id).unwrap_or(manifest.log_start);
         let rows = manifest.rows_from(log_start.max(replica.reader().first_offset()));
         let intrusions = job.node.image().bucket.intrusions();
 

@@ -57,7 +57,6 @@ use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS, CHECK_JOBS};
 use crate::node::Node;
-use crate::node::bucket::local_copies::LocalCopies;
 pub use crate::node::bucket::tiering_status::{BucketStatus, Ownership, RemoteStatus};
 
 /// All jobs of a node. It stays on one thread.
@@ -113,19 +112,18 @@ impl Tiering {
         };
         if must_end_jobs {
             self.jobs = None;
-            *node.remote.bucket.lock() = BucketStatus::default();
-            node.remote.led.lock().clear();
-            *node.remote.copies.lock() = LocalCopies::default();
+            node.tiering_status().clear();
+            node.local_copies().clear();
         }
         let Some(bucket) = bucket else { return };
         let jobs = self.jobs.get_or_insert_with(|| Jobs::new(node, bucket));
 
         jobs.job.shared.clock.set(clock);
-        let was_woken = node.remote.waker.lock().replace(waker.clone()).is_none();
+        let was_woken = node.tiering_status().register_waker(waker);
         if was_woken || jobs.next_scan <= clock.now {
             jobs.next_scan = clock.now.after_ms(BUCKET_SCAN_MS);
             jobs.job.shared.config.set(node.remote_config());
-            node.expire_tasks(clock.now);
+            node.backup_tasks().expire(clock.now);
             jobs.scan();
             jobs.scan_files();
         }
@@ -158,8 +156,8 @@ impl Jobs {
     fn scan(&mut self) {
         let job = &self.job;
         self.led.retain(|_, led| led.as_ref().is_none_or(LedPartition::is_current));
-        job.node.remote.led.lock().retain(|id, _| self.led.contains_key(id));
-        for replica in job.node.hosting.all_data() {
+        job.node.tiering_status().retain_led(|id| self.led.contains_key(id));
+        for replica in job.node.local().replicas.all_data() {
             let Some(serving) = replica.serving() else { continue };
             let id = replica.key().partition_id();
             self.led.entry(id).or_insert_with(|| Some(LedPartition::new(job, replica, serving.epoch)));
@@ -178,15 +176,14 @@ impl Jobs {
     fn scan_files(&mut self) {
         let node = &self.job.node;
         let mut tiered = BTreeSet::new();
-        for replica in node.hosting.all_data() {
+        for replica in node.local().replicas.all_data() {
             if replica.config().tiering.is_enabled
                 && replica.manifest().is_some_and(|manifest| !manifest.rows().is_empty())
             {
                 tiered.insert(replica.key().partition_id());
             }
         }
-        node.remote.copies.lock().as_of(node.image().bucket.intrusions()).retain(|id, _| tiered.contains(id));
-        node.remote.waiting_transfers.lock().retain(|_, transfer| transfer.is_wanted(self.job.clock().now));
+        node.local_copies().forget_stale(node.local(), &tiered, self.job.clock().now);
 
         for id in self.files_due.iter().chain(&self.files_running) {
             tiered.remove(id);

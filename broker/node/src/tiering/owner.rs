@@ -107,7 +107,7 @@ impl OwnerChecks {
         if self.doubts == 3 && status.failure.is_none() {
             log_foreign(job, status.ownership);
         }
-        *job.node.remote.bucket.lock() = status;
+        job.node.tiering_status().set_bucket(status);
         self
     }
 

@@ -20,6 +20,7 @@ use super::led::LeadingReplica;
 use super::owner::confirm_owner;
 use crate::base::bucket::{BucketError, BucketReply, Upload};
 use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
+use crate::node::space::full_disks;
 use crate::replica::Replica;
 
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
@@ -46,8 +47,8 @@ pub(super) fn ready_offsets(job: &Job, leader: &LeadingReplica, view: &View) -> 
     }
 
     let is_due = has_lagged(&config, segment, later, job.clock().wall)
-        || job.node.missing_spare_bytes() > 0
-        || job.node.has_full_replica(leader.replica.key());
+        || full_disks::missing_spare_bytes(job.node.store()) > 0
+        || full_disks::has_full_replica(job.node.local(), leader.replica.key());
     is_due.then(|| from.max(segment.base_offset)..segment.next_offset)
 }
 

@@ -610,7 +610,7 @@ impl World {
         Some(done)
     }
 
-    /// Runs the actions in the outbox, now that no lock is held.
+    /// Runs the actions in the outbox, now that no lock is held. Then checks the node's invariants.
     fn finish_turn(&mut self, host: usize) {
         loop {
             let effects = &mut self.hosts[host].effects;
@@ -640,6 +640,9 @@ impl World {
         self.send(host);
         self.poll_answers(host);
         self.notice_woken_tiering(host);
+        if let Some(node) = self.hosts[host].node() {
+            node.check_invariants();
+        }
     }
 
     fn take_violation(&mut self) -> Result<(), Violation> {

@@ -1,14 +1,23 @@
 //! Whether the bucket has the objects whose records are still on this node's disk. Local retention asks, and jobs find out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
+use parking_lot::Mutex;
 
-use crate::limits::{OBJECT_CHECK_MS, URGENT_CHECK_MS};
+use crate::limits::{OBJECT_CHECK_MS, TRANSFER_CHECK_MS, URGENT_CHECK_MS};
+use crate::node::local::LocalNode;
+use crate::peer::frame::TransferNeeded;
 
 /// What this node knows about the objects in the bucket whose records are still on its disk.
 #[derive(Default)]
 pub(crate) struct LocalCopies {
+    objects: Mutex<CheckedObjects>,
+    waiting_transfers: Mutex<BTreeMap<PartitionId, WaitingTransfer>>,
+}
+
+#[derive(Default)]
+struct CheckedObjects {
     /// The count of take-overs and other intrusions for which that holds.
     intrusions: u32,
     partitions: BTreeMap<PartitionId, Presences>,
@@ -30,24 +39,109 @@ pub(crate) enum Presence {
 }
 
 /// A segment transfer that waits for the checks of a replica's objects.
-pub(crate) struct WaitingTransfer {
+struct WaitingTransfer {
     /// Earlier checks do not count.
-    pub(crate) since: Monotonic,
-    pub(crate) asked_at: Monotonic,
+    since: Monotonic,
+    asked_at: Monotonic,
     /// The leader's log start.
-    pub(crate) log_start: Offset,
+    log_start: Offset,
 }
 
 impl WaitingTransfer {
     /// Whether the leader still asks for it. A later transfer needs checks of its own.
-    pub(crate) fn is_wanted(&self, now: Monotonic) -> bool {
+    fn is_wanted(&self, now: Monotonic) -> bool {
         now <= self.asked_at.after_ms(OBJECT_CHECK_MS)
     }
 }
 
 impl LocalCopies {
+    /// Forgets the checks of all objects, because the jobs have ended.
+    pub(crate) fn clear(&self) {
+        *self.objects.lock() = CheckedObjects::default();
+    }
+
+    /// Forgets the checks of partitions that are not in `tiered`, and the transfers that no leader asks for any more.
+    pub(crate) fn forget_stale(&self, local: &LocalNode, tiered: &BTreeSet<PartitionId>, now: Monotonic) {
+        self.objects.lock().as_of(local.image().bucket.intrusions()).retain(|id, _| tiered.contains(id));
+        self.waiting_transfers.lock().retain(|_, transfer| transfer.is_wanted(now));
+    }
+
+    /// Whether a transfer may start now. If not, this asks for checks, and the leader repeats its message.
+    pub(crate) fn may_replace_files(
+        &self,
+        local: &LocalNode,
+        id: PartitionId,
+        behind: &TransferNeeded,
+        now: Monotonic,
+    ) -> bool {
+        if planted!(ReplacedUnchecked) {
+            return true;
+        }
+
+        let Some(log_start) = behind.log_start.map(Offset) else { return true };
+        let Some(replica) = local.replicas.data(id.0, id.1) else { return true };
+        if !replica.config().tiering.is_enabled {
+            return true;
+        }
+        let manifest = replica.manifest().unwrap_or_default();
+        let rows = manifest.rows_from(log_start.max(replica.reader().first_offset()));
+
+        let mut transfers = self.waiting_transfers.lock();
+        let known = transfers.get(&id).filter(|transfer| transfer.is_wanted(now));
+        let since = known.map_or(now, |transfer| transfer.since);
+        transfers.insert(id, WaitingTransfer { since, asked_at: now, log_start });
+        drop(transfers);
+
+        let mut has_seen_all = true;
+        let mut last_progress = since;
+        self.with_presences(local, id, |presences| {
+            for row in rows {
+                match presences.get_mut(&row.name) {
+                    Some(Presence::Seen { at, .. }) if *at >= since => {
+                        last_progress = last_progress.max(*at);
+                        continue;
+                    }
+                    Some(Presence::Seen { wanted_since, .. }) => *wanted_since = wanted_since.or(Some(now)),
+                    // The leader no longer has this file, so a follower does not wait for it to upload.
+                    Some(Presence::Missing { failed_uploads: 0, upload_at }) => *upload_at = now,
+                    Some(Presence::Missing { .. }) | None => {}
+                }
+                has_seen_all = false;
+            }
+        });
+
+        let deadline =
+            if behind.is_urgent { since.after_ms(URGENT_CHECK_MS) } else { last_progress.after_ms(TRANSFER_CHECK_MS) };
+        has_seen_all || deadline <= now
+    }
+
+    /// Returns the leader's log start, if a replica waits for a transfer. Its own rows may name objects that were deleted on purpose.
+    pub(crate) fn leaders_log_start(&self, id: PartitionId) -> Option<Offset> {
+        self.waiting_transfers.lock().get(&id).map(|transfer| transfer.log_start)
+    }
+
+    /// Uses what this node knows about the objects of a partition's local files.
+    pub(crate) fn with_presences<T>(
+        &self,
+        local: &LocalNode,
+        id: PartitionId,
+        act: impl FnOnce(&mut Presences) -> T,
+    ) -> T {
+        let mut copies = self.objects.lock();
+        act(copies.as_of(local.image().bucket.intrusions()).entry(id).or_default())
+    }
+
+    /// Panics if a transfer was last asked for before it began to wait.
+    pub(crate) fn check_invariants(&self) {
+        for (id, transfer) in self.waiting_transfers.lock().iter() {
+            assert!(transfer.since <= transfer.asked_at, "the transfer of {id:?} was asked for before it began");
+        }
+    }
+}
+
+impl CheckedObjects {
     /// Returns what is known of all partitions. After a take-over that is nothing, because this may be another bucket.
-    pub(crate) fn as_of(&mut self, intrusions: u32) -> &mut BTreeMap<PartitionId, Presences> {
+    fn as_of(&mut self, intrusions: u32) -> &mut BTreeMap<PartitionId, Presences> {
         if self.intrusions != intrusions {
             *self = Self { intrusions, partitions: BTreeMap::new() };
         }

@@ -2,5 +2,4 @@
 
 pub(crate) mod backup_tasks;
 pub(crate) mod local_copies;
-pub(crate) mod replaced_files;
 pub(crate) mod tiering_status;

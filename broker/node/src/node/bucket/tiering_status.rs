@@ -4,15 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::Waker;
 
-use highwater_core::config::tiering::RemoteConfig;
 use highwater_core::data::DataMachine;
 use highwater_protocol::ids::{Offset, PartitionId, Timestamp};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
-use crate::node::Node;
-use crate::node::bucket::backup_tasks::Tasks;
-use crate::node::bucket::local_copies::{LocalCopies, Presences, WaitingTransfer};
 use crate::peer::backups::Reach;
 use crate::replica::Replica;
 
@@ -81,19 +77,48 @@ pub(crate) struct JobStatus {
     pub(crate) missing_objects: Option<String>,
 }
 
-/// Written by the jobs.
+/// What the jobs of the bucket have found, and the means to wake them.
 #[derive(Default)]
-pub(crate) struct RemoteStatuses {
-    pub(crate) bucket: Mutex<BucketStatus>,
-    pub(crate) led: Mutex<BTreeMap<PartitionId, JobStatus>>,
-    pub(crate) tasks: Mutex<Tasks>,
-    pub(crate) copies: Mutex<LocalCopies>,
-    pub(crate) waiting_transfers: Mutex<BTreeMap<PartitionId, WaitingTransfer>>,
-    /// Wakes the thread of the jobs. It is `None` from then until they have looked for work.
-    pub(crate) waker: Mutex<Option<Waker>>,
+pub(crate) struct TieringStatus {
+    bucket: Mutex<BucketStatus>,
+    /// The status of each partition that this node leads.
+    led: Mutex<BTreeMap<PartitionId, JobStatus>>,
+    /// Wakes the thread of the jobs. It is `None` from a wake-up until the jobs have looked for work.
+    waker: Mutex<Option<Waker>>,
 }
 
-impl RemoteStatuses {
+impl TieringStatus {
+    /// Records what the jobs last saw of the bucket.
+    pub(crate) fn set_bucket(&self, status: BucketStatus) {
+        *self.bucket.lock() = status;
+    }
+
+    /// Records the status of the jobs of a partition that this node leads.
+    pub(crate) fn set_led(&self, id: PartitionId, status: JobStatus) {
+        self.led.lock().insert(id, status);
+    }
+
+    /// Forgets the status of each partition for which `is_led` is false.
+    pub(crate) fn retain_led(&self, is_led: impl Fn(&PartitionId) -> bool) {
+        self.led.lock().retain(|id, _| is_led(id));
+    }
+
+    /// Returns how far the backup of a partition reaches, if this node leads it and knows that.
+    pub(super) fn backup_reach(&self, id: PartitionId) -> Option<Reach> {
+        self.led.lock().get(&id).and_then(|status| status.reach)
+    }
+
+    /// Forgets all that the jobs have found, because they have ended.
+    pub(crate) fn clear(&self) {
+        self.set_bucket(BucketStatus::default());
+        self.led.lock().clear();
+    }
+
+    /// Stores the waker of the jobs' thread. Returns whether the jobs were woken since the last call.
+    pub(crate) fn register_waker(&self, waker: &Waker) -> bool {
+        self.waker.lock().replace(waker.clone()).is_none()
+    }
+
     /// Has the jobs look for work at once.
     pub(crate) fn wake_jobs(&self) {
         let waker = self.waker.lock().take();
@@ -101,32 +126,19 @@ impl RemoteStatuses {
             waker.wake();
         }
     }
-}
-
-impl Node {
-    /// Returns the settings in force for the bucket.
-    pub fn remote_config(&self) -> RemoteConfig {
-        RemoteConfig::of(&self.image().broker_settings(self.identity.node_id, self.static_config()))
-    }
-
-    /// Uses what this node knows about the objects of a partition's local files.
-    pub(crate) fn with_presences<T>(&self, id: PartitionId, act: impl FnOnce(&mut Presences) -> T) -> T {
-        let mut copies = self.remote.copies.lock();
-        act(copies.as_of(self.image().bucket.intrusions()).entry(id).or_default())
-    }
 
     /// Returns what this node last saw of the bucket.
-    pub fn bucket_status(&self) -> BucketStatus {
-        self.remote.bucket.lock().clone()
+    pub(crate) fn bucket_status(&self) -> BucketStatus {
+        self.bucket.lock().clone()
     }
 
     /// Says which objects are gone, if the leader of a partition on this node has found that.
-    pub fn missing_objects(&self) -> Option<String> {
-        self.remote.led.lock().values().find_map(|status| status.missing_objects.clone())
+    pub(crate) fn missing_objects(&self) -> Option<String> {
+        self.led.lock().values().find_map(|status| status.missing_objects.clone())
     }
 
     /// Returns where the records of a replica are. Asks neither disk nor bucket.
-    pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
+    pub(crate) fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
         let manifest = replica.manifest().unwrap_or_default();
         let segments = replica.reader().segments();
         let is_tiered = replica.config().tiering.is_enabled;
@@ -134,7 +146,7 @@ impl Node {
             .iter()
             .filter(|segment| is_tiered && segment.sealed && segment.next_offset > manifest.untiered_from());
         let JobStatus { waiting_since, reach, led_since, failure, .. } =
-            self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
+            self.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
         RemoteStatus {
             local_bytes: segments.iter().map(|segment| segment.bytes).sum(),
             local_start: replica.reader().first_offset().max(manifest.log_start),
@@ -147,6 +159,13 @@ impl Node {
             led_since,
             failure,
             is_restoring: replica.committed().is_some_and(|view| view.is_restoring),
+        }
+    }
+
+    /// Panics if a partition lacks objects without reporting a failure.
+    pub(crate) fn check_invariants(&self) {
+        for (id, status) in self.led.lock().iter() {
+            assert!(status.missing_objects.is_none() || status.failure.is_some(), "{id:?} hides its missing objects");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Chooses the log to compact next: the one with the largest share of uncompacted bytes.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use highwater_core::config::cleaner::CleanerConfig;
@@ -8,14 +9,24 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_storage::compaction::{CompactionOptions, CompactionResult, Dirtiness, Throttle, UnreadBatch};
 use highwater_storage::error::StorageError;
-use highwater_storage::store::SpaceReport;
+use highwater_storage::journal::record::LogId;
+use highwater_storage::store::{SpaceReport, Store};
+use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::LEAST_KEY_MAP_BYTES;
-use crate::node::Node;
+use crate::node::local::LocalNode;
+use crate::node::space::disk_limits::DiskAccounts;
+use crate::node::space::full_disks;
 use crate::replica::partition::Partition;
 use crate::replica::release::KeptFor;
+
+/// The logs that are being rewritten, by compaction or to erase trimmed records.
+#[derive(Default)]
+pub(crate) struct Compactions {
+    running: Mutex<BTreeSet<LogId>>,
+}
 
 /// The result of compacting one log.
 #[derive(Debug)]
@@ -48,36 +59,41 @@ struct Priority {
     ratio: f64,
 }
 
-impl Node {
-    /// The settings for compaction.
-    pub fn cleaner_config(&self) -> CleanerConfig {
-        let image = self.image();
-        CleanerConfig::of(&image.broker_settings(self.identity.node_id, &self.options.static_config))
-    }
-
+impl Compactions {
     /// Compacts the log with the highest priority. Returns `None` if no log is due. Several threads may call it.
-    pub fn compact(&self, clock: Clock, throttle: Throttle<'_>, outbox: &mut dyn Outbox) -> Option<CompactionPass> {
+    pub(crate) fn compact(
+        &self,
+        local: &LocalNode,
+        disk_accounts: &DiskAccounts,
+        clock: Clock,
+        throttle: Throttle<'_>,
+        outbox: &mut dyn Outbox,
+    ) -> Option<CompactionPass> {
         // Compaction needs no leader, so a node that starts alone with a wrong clock would remove tombstones early.
-        if !self.context.clocks.has_heard_majority() {
+        if !local.context.clocks.has_heard_majority() {
             return None;
         }
-        self.retry_unread_batches(outbox);
+        self.retry_unread_batches(local, outbox);
 
-        let cleaner = self.cleaner_config();
-        let mut due: Vec<DirtyLog> =
-            self.partitions().into_iter().filter_map(|partition| self.candidate(partition, &cleaner, clock)).collect();
+        let cleaner = cleaner_config(local);
+        let mut due: Vec<DirtyLog> = local
+            .replicas
+            .partitions()
+            .into_iter()
+            .filter_map(|partition| dirty_log(local, disk_accounts, partition, &cleaner, clock))
+            .collect();
         due.sort_by(|left, right| right.priority().partial_cmp(&left.priority()).unwrap_or(Ordering::Equal));
 
-        let throttle: Throttle<'_> = &mut self.watching_space(throttle);
+        let throttle: Throttle<'_> = &mut watching_space(&local.store, throttle);
         for next in due {
-            let Some(handle) = self.store.handle(next.partition.log_id()) else { continue };
+            let Some(handle) = local.store.handle(next.partition.log_id()) else { continue };
             let key = next.partition.key();
-            if !self.claim(&next.partition, &next.bounds, &cleaner) {
+            if !self.claim(local, &next.partition, &next.bounds, &cleaner) {
                 continue;
             }
             let was_all_read = handle.unread_batch().is_none();
             let compacted = handle.compact(&next.bounds, throttle);
-            self.compacting.lock().remove(&handle.id());
+            self.release(handle.id());
 
             let new_unread = if was_all_read { handle.unread_batch() } else { None };
             if let Some(UnreadBatch { base_offset, error, .. }) = &new_unread {
@@ -106,29 +122,48 @@ impl Node {
         None
     }
 
-    /// Returns the compacted partitions that keep their tombstones, each with the batch that is the reason.
-    pub fn unread_batches(&self) -> Vec<(Arc<dyn Partition>, UnreadBatch)> {
-        let mut batches = Vec::new();
-        for partition in self.partitions() {
-            if let Some(unread) = self.store.handle(partition.log_id()).and_then(|log| log.unread_batch())
-                && Arc::clone(&partition).topic_config().compacts()
-            {
-                batches.push((partition, unread));
-            }
-        }
-        batches
+    /// The number of logs that are being compacted.
+    pub(crate) fn running_count(&self) -> usize {
+        self.running.lock().len()
     }
 
-    fn retry_unread_batches(&self, outbox: &mut dyn Outbox) {
-        for (partition, _) in self.unread_batches() {
-            let Some(log) = self.store.handle(partition.log_id()) else { continue };
+    /// Reserves a log for the caller, unless another thread has it, or memory or disk have no room for a further pass.
+    pub(super) fn claim(
+        &self,
+        local: &LocalNode,
+        partition: &Arc<dyn Partition>,
+        bounds: &CompactionOptions,
+        cleaner: &CleanerConfig,
+    ) -> bool {
+        let most = most_compactions(local, cleaner);
+        let segment_bytes = Arc::clone(partition).topic_config().segment_bytes;
+        let has_room_for_all = bounds.free_bytes / most as u64 >= segment_bytes;
+
+        let mut running = self.running.lock();
+        let may_begin = running.is_empty() || (running.len() < most && has_room_for_all);
+        may_begin && running.insert(partition.log_id())
+    }
+
+    /// Ends the reservation of a log, so that another thread may rewrite it.
+    pub(super) fn release(&self, log: LogId) {
+        self.running.lock().remove(&log);
+    }
+
+    /// Panics if a log is still reserved. Each rewrite releases its log before it returns.
+    pub(crate) fn check_invariants(&self) {
+        assert!(self.running.lock().is_empty(), "a log is still reserved after its rewrite");
+    }
+
+    fn retry_unread_batches(&self, local: &LocalNode, outbox: &mut dyn Outbox) {
+        for (partition, _) in unread_batches(local) {
+            let Some(log) = local.store.handle(partition.log_id()) else { continue };
             let Some(view) = partition.committed() else { continue };
             let limit = Arc::clone(&partition).topic_config().max_decompressed_bytes;
-            if !self.compacting.lock().insert(log.id()) {
+            if !self.running.lock().insert(log.id()) {
                 continue;
             }
             let retried = log.retry_unread_batch(limit, view.log_start);
-            self.compacting.lock().remove(&log.id());
+            self.release(log.id());
 
             match retried {
                 Ok(()) => {}
@@ -139,111 +174,111 @@ impl Node {
             }
         }
     }
+}
 
-    /// The number of logs that are being compacted.
-    pub fn running_compactions(&self) -> usize {
-        self.compacting.lock().len()
-    }
+/// The settings for compaction.
+pub(crate) fn cleaner_config(local: &LocalNode) -> CleanerConfig {
+    let image = local.image();
+    CleanerConfig::of(&image.broker_settings(local.node_id(), &local.options.static_config))
+}
 
-    /// Other writes use the same free space, so the result checks it as a rewrite goes on.
-    pub(crate) fn watching_space(&self, throttle: Throttle<'_>) -> impl FnMut(u64) -> Result<(), StorageError> {
-        let space = self.store.check_space();
-        let least_bytes = kept_bytes(&space).min(space.floor / 2);
-        move |bytes| {
-            if self.store.check_space().usable() <= least_bytes {
-                return Err(StorageError::Interrupted);
-            }
-            throttle(bytes)
+/// Returns the compacted partitions that keep their tombstones, each with the batch that is the reason.
+pub(crate) fn unread_batches(local: &LocalNode) -> Vec<(Arc<dyn Partition>, UnreadBatch)> {
+    let mut batches = Vec::new();
+    for partition in local.replicas.partitions() {
+        if let Some(unread) = local.store.handle(partition.log_id()).and_then(|log| log.unread_batch())
+            && Arc::clone(&partition).topic_config().compacts()
+        {
+            batches.push((partition, unread));
         }
     }
+    batches
+}
 
-    /// How many logs may be compacted at a time. They divide the memory for keys.
-    fn most_compactions(&self, cleaner: &CleanerConfig) -> usize {
-        (cleaner.map_bytes / LEAST_KEY_MAP_BYTES).clamp(1, self.parallelism())
-    }
-
-    /// Reserves a log for the caller, unless another thread has it, or memory or disk have no room for a further pass.
-    pub(crate) fn claim(
-        &self,
-        partition: &Arc<dyn Partition>,
-        bounds: &CompactionOptions,
-        cleaner: &CleanerConfig,
-    ) -> bool {
-        let most = self.most_compactions(cleaner);
-        let segment_bytes = Arc::clone(partition).topic_config().segment_bytes;
-        let has_room_for_all = bounds.free_bytes / most as u64 >= segment_bytes;
-
-        let mut running = self.compacting.lock();
-        let may_begin = running.is_empty() || (running.len() < most && has_room_for_all);
-        may_begin && running.insert(partition.log_id())
-    }
-
-    fn candidate(&self, partition: Arc<dyn Partition>, cleaner: &CleanerConfig, clock: Clock) -> Option<DirtyLog> {
-        let config = Arc::clone(&partition).topic_config();
-        if !config.compacts() {
-            return None;
+/// Other writes use the same free space, so the result checks it as a rewrite goes on.
+pub(super) fn watching_space(store: &Store, throttle: Throttle<'_>) -> impl FnMut(u64) -> Result<(), StorageError> {
+    let space = store.check_space();
+    let least_bytes = kept_bytes(&space).min(space.floor / 2);
+    move |bytes| {
+        if store.check_space().usable() <= least_bytes {
+            return Err(StorageError::Interrupted);
         }
-        let log = self.store.handle(partition.log_id())?;
-        // If a segment cannot be read, the pass reports that.
-        let overdue = log.overdue(clock.wall, config.max_compaction_lag_ms);
-        let is_overdue = overdue.map_or(true, |found| found.is_sealed_overdue);
-
-        let is_full = !self.store.check_space().is_enough();
-        let is_at_limit = self.is_at_disk_limit(&config);
-        let kept_for = if is_full {
-            KeptFor::Nobody
-        } else if is_overdue || is_at_limit || self.is_short_of_space() {
-            KeptFor::Alive
-        } else {
-            KeptFor::All
-        };
-        let bounds = self.compaction_options(&partition, &config, kept_for, cleaner, clock)?;
-
-        if config.min_compaction_lag_ms > 0 {
-            // This limit goes by the timestamps of the records, not by what their headers claim.
-            log.ages(Timestamp(i64::MAX)).ok()?;
-        }
-        let dirtiness = log.dirtiness(&bounds);
-        let is_worth_a_pass = is_full
-            || is_at_limit
-            || is_overdue
-            || dirtiness.is_unfinished
-            || dirtiness.ratio() >= config.min_dirty_ratio;
-        let drops_promptly = is_at_limit || config.max_compaction_lag_ms < i64::MAX;
-        let is_due =
-            (dirtiness.dirty_bytes > 0 && is_worth_a_pass) || (drops_promptly && dirtiness.may_drop_tombstones);
-        is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
+        throttle(bytes)
     }
+}
 
-    /// Lets Raft forget the entries that may be rewritten, and returns the limits of a pass.
-    pub(crate) fn compaction_options(
-        &self,
-        partition: &Arc<dyn Partition>,
-        config: &TopicConfig,
-        kept_for: KeptFor,
-        cleaner: &CleanerConfig,
-        clock: Clock,
-    ) -> Option<CompactionOptions> {
-        let (raft_first_index, last_stable_offset) = Arc::clone(partition).compaction_input(kept_for)?;
-        let space = self.store.check_space();
-        // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments are
-        // merged only if the rolls for `max.compaction.lag.ms` would otherwise fill the memory.
-        let merges = !config.deletes() || self.segment_use().is_far_beyond_limit();
-        Some(CompactionOptions {
-            raft_first_index,
-            last_stable_offset,
-            log_start: partition.committed().map_or(Offset(0), |view| view.log_start),
-            now: clock.earliest(),
-            min_lag_ms: config.min_compaction_lag_ms,
-            // A tombstone stays for this long by the latest clock.
-            delete_retention_ms: config.delete_retention_ms.saturating_add(clock.dispute_ms),
-            kept_offset: config.keeps_last_record.then_some(Offset(last_stable_offset.0 - 1)),
-            map_bytes: cleaner.map_bytes / self.most_compactions(cleaner),
-            inflated_bytes: config.max_decompressed_bytes,
-            segment_bytes: if merges { config.segment_bytes } else { 0 },
-            free_bytes: space.usable() - kept_bytes(&space),
-        })
+/// Lets Raft forget the entries that may be rewritten, and returns the limits of a pass.
+pub(super) fn compaction_options(
+    local: &LocalNode,
+    partition: &Arc<dyn Partition>,
+    config: &TopicConfig,
+    kept_for: KeptFor,
+    cleaner: &CleanerConfig,
+    clock: Clock,
+) -> Option<CompactionOptions> {
+    let (raft_first_index, last_stable_offset) = Arc::clone(partition).compaction_input(kept_for)?;
+    let space = local.store.check_space();
+    // Retention deletes whole segments, which are as old as their newest record. So where it applies, segments are
+    // merged only if the rolls for `max.compaction.lag.ms` would otherwise fill the memory.
+    let merges = !config.deletes() || local.context.memory.segment_use().is_far_beyond_limit();
+    Some(CompactionOptions {
+        raft_first_index,
+        last_stable_offset,
+        log_start: partition.committed().map_or(Offset(0), |view| view.log_start),
+        now: clock.earliest(),
+        min_lag_ms: config.min_compaction_lag_ms,
+        // A tombstone stays for this long by the latest clock.
+        delete_retention_ms: config.delete_retention_ms.saturating_add(clock.dispute_ms),
+        kept_offset: config.keeps_last_record.then_some(Offset(last_stable_offset.0 - 1)),
+        map_bytes: cleaner.map_bytes / most_compactions(local, cleaner),
+        inflated_bytes: config.max_decompressed_bytes,
+        segment_bytes: if merges { config.segment_bytes } else { 0 },
+        free_bytes: space.usable() - kept_bytes(&space),
+    })
+}
+
+/// How many logs may be compacted at a time. They divide the memory for keys.
+fn most_compactions(local: &LocalNode, cleaner: &CleanerConfig) -> usize {
+    (cleaner.map_bytes / LEAST_KEY_MAP_BYTES).clamp(1, local.parallelism())
+}
+
+fn dirty_log(
+    local: &LocalNode,
+    disk_accounts: &DiskAccounts,
+    partition: Arc<dyn Partition>,
+    cleaner: &CleanerConfig,
+    clock: Clock,
+) -> Option<DirtyLog> {
+    let config = Arc::clone(&partition).topic_config();
+    if !config.compacts() {
+        return None;
     }
+    let log = local.store.handle(partition.log_id())?;
+    // If a segment cannot be read, the pass reports that.
+    let overdue = log.overdue(clock.wall, config.max_compaction_lag_ms);
+    let is_overdue = overdue.map_or(true, |found| found.is_sealed_overdue);
+
+    let is_full = !local.store.check_space().is_enough();
+    let is_at_limit = disk_accounts.is_at_limit(&config);
+    let kept_for = if is_full {
+        KeptFor::Nobody
+    } else if is_overdue || is_at_limit || full_disks::is_short_of_space(&local.store) {
+        KeptFor::Alive
+    } else {
+        KeptFor::All
+    };
+    let bounds = compaction_options(local, &partition, &config, kept_for, cleaner, clock)?;
+
+    if config.min_compaction_lag_ms > 0 {
+        // This limit goes by the timestamps of the records, not by what their headers claim.
+        log.ages(Timestamp(i64::MAX)).ok()?;
+    }
+    let dirtiness = log.dirtiness(&bounds);
+    let is_worth_a_pass =
+        is_full || is_at_limit || is_overdue || dirtiness.is_unfinished || dirtiness.ratio() >= config.min_dirty_ratio;
+    let drops_promptly = is_at_limit || config.max_compaction_lag_ms < i64::MAX;
+    let is_due = (dirtiness.dirty_bytes > 0 && is_worth_a_pass) || (drops_promptly && dirtiness.may_drop_tombstones);
+    is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
 }
 
 /// Returns the free bytes that compaction leaves alone: the floor, which is for new records. Below the floor only compaction may be

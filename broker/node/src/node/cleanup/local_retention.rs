@@ -16,14 +16,15 @@ use std::sync::Arc;
 use highwater_core::data::DataMachine;
 use highwater_core::manifest::Manifest;
 use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_storage::store::Store;
 
 use crate::base::clock::Clock;
-use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
-use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
-use crate::node::Node;
-use crate::node::bucket::local_copies::Presence;
-use crate::node::bucket::tiering_status::Ownership;
+use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES};
+use crate::node::bucket::local_copies::{LocalCopies, Presence};
+use crate::node::bucket::tiering_status::{Ownership, TieringStatus};
+use crate::node::local::LocalNode;
+use crate::node::space::full_disks;
 use crate::replica::Replica;
 
 /// A file that the bucket has.
@@ -35,136 +36,137 @@ struct TieredSegment {
     is_expired: bool,
 }
 
-impl Node {
-    /// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk is
-    /// nearly full. Call it about once a second.
-    pub fn apply_local_retention(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        // In a folder that is not the cluster's, this node could not read them again (tiering rule 8).
-        if self.bucket_status().ownership != Ownership::Ours {
-            return;
-        }
-        let mut replicas = self.hosting.all_data();
-        replicas.retain(|replica| replica.config().tiering.is_enabled);
-        if planted!(TrimmedWithoutRow) {
-            replicas.iter().for_each(|replica| drop(replica.trim(replica.reader().next_offset())));
-        }
+/// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk is
+/// nearly full. Call it about once a second.
+pub(crate) fn apply_local_retention(
+    local: &LocalNode,
+    tiering_status: &TieringStatus,
+    local_copies: &LocalCopies,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) {
+    // In a folder that is not the cluster's, this node could not read them again (tiering rule 8).
+    if tiering_status.bucket_status().ownership != Ownership::Ours {
+        return;
+    }
+    let mut replicas = local.replicas.all_data();
+    replicas.retain(|replica| replica.config().tiering.is_enabled);
+    if planted!(TrimmedWithoutRow) {
+        replicas.iter().for_each(|replica| drop(replica.trim(replica.reader().next_offset())));
+    }
 
-        let mut missing = self.missing_spare_bytes();
-        let is_short = missing > 0;
-        let mut files = Vec::new();
-        for (number, replica) in replicas.iter().enumerate() {
-            let mut segments = tiered_segments(replica, clock.earliest());
-            let Some(last) = segments.last() else { continue };
-            // Files that have to stay make no room.
-            let seen_to =
-                self.checked_end(replica, last.next_offset, |presence| matches!(presence, Presence::Seen { .. }));
-            segments.retain(|segment| segment.next_offset <= seen_to);
-            files.extend(segments.into_iter().map(|segment| (number, segment)));
-        }
-        files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
+    let mut missing = full_disks::missing_spare_bytes(&local.store);
+    let is_short = missing > 0;
+    let mut files = Vec::new();
+    for (number, replica) in replicas.iter().enumerate() {
+        let mut segments = tiered_segments(replica, clock.earliest());
+        let Some(last) = segments.last() else { continue };
+        // Files that have to stay make no room.
+        let seen_to = checked_end(local, local_copies, replica, last.next_offset, |presence| {
+            matches!(presence, Presence::Seen { .. })
+        });
+        segments.retain(|segment| segment.next_offset <= seen_to);
+        files.extend(segments.into_iter().map(|segment| (number, segment)));
+    }
+    files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
 
-        let mut below = vec![None; replicas.len()];
-        for (number, segment) in files {
-            if segment.is_expired || missing > 0 {
-                missing = missing.saturating_sub(segment.bytes);
-                below[number] = Some(segment.next_offset);
+    let mut below = vec![None; replicas.len()];
+    for (number, segment) in files {
+        if segment.is_expired || missing > 0 {
+            missing = missing.saturating_sub(segment.bytes);
+            below[number] = Some(segment.next_offset);
+        }
+    }
+
+    for (replica, below) in replicas.iter().zip(below) {
+        if let Some(below) = below {
+            let checked = checked_end(local, local_copies, replica, below, |presence| {
+                presence.ask_to_delete(clock.now, is_short)
+            });
+            if checked < below {
+                tiering_status.wake_jobs();
+            }
+            trim_tiered(&local.store, replica, checked, is_short, outbox);
+        }
+    }
+    roll_for_room(local, &replicas, missing > 0, outbox);
+}
+
+/// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
+fn checked_end(
+    local: &LocalNode,
+    local_copies: &LocalCopies,
+    replica: &Arc<Replica<DataMachine>>,
+    below: Offset,
+    passes: impl Fn(&mut Presence) -> bool,
+) -> Offset {
+    if planted!(TrimmedUnchecked) {
+        return below;
+    }
+
+    let manifest = replica.manifest().unwrap_or_default();
+    let rows = manifest.rows_from(replica.reader().first_offset()).take_while(|row| row.base_offset < below.0);
+    local_copies.with_presences(local, replica.key().partition_id(), |presences| {
+        let mut end = below;
+        for row in rows {
+            if !presences.get_mut(&row.name).is_some_and(&passes) {
+                end = end.min(row.offsets().start);
             }
         }
+        end
+    })
+}
 
-        for (replica, below) in replicas.iter().zip(below) {
-            if let Some(below) = below {
-                let checked = self.checked_end(replica, below, |presence| presence.ask_to_delete(clock.now, is_short));
-                if checked < below {
-                    self.remote.wake_jobs();
-                }
-                self.trim_tiered(replica, checked, is_short, outbox);
-            }
-        }
-        self.roll_for_room(&replicas, missing > 0, outbox);
+/// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
+fn trim_tiered(
+    store: &Store,
+    replica: &Arc<Replica<DataMachine>>,
+    below: Offset,
+    is_short: bool,
+    outbox: &mut dyn Outbox,
+) {
+    let Some(committed) = replica.published_index() else { return };
+    let Some(log) = store.handle(replica.log_id()) else { return };
+
+    let mut durable = committed.min(log.checkpointed_index());
+    if planted!(TrimmedByFoldedRows) {
+        durable = log.checkpointed_index();
     }
-
-    /// Returns how many bytes have to be freed, so that the disk stays well above its floor for the next seconds.
-    pub(crate) fn missing_spare_bytes(&self) -> u64 {
-        let space = self.store.check_space();
-        let spare = space.floor.saturating_add((space.total / 10).min(SPARE_DISK_BYTES));
-        space.floor.saturating_add(spare).saturating_sub(space.usable())
+    if planted!(TrimmedBeforeCheckpoint) {
+        durable = committed;
     }
-
-    /// Whether another node with a replica of this partition has a full disk.
-    pub(crate) fn has_full_replica(&self, key: &ReplicaKey) -> bool {
-        let image = self.image();
-        image
-            .partition(key.topic_id, key.partition)
-            .is_some_and(|partition| partition.nodes().any(|node_id| self.is_full(node_id)))
+    let safe = replica.manifest().and_then(|manifest| manifest.end_as_of(durable));
+    if safe < Some(below) {
+        store.sync_soon(log);
+        outbox.notify_maintenance();
     }
+    let Some(safe) = safe else { return };
 
-    /// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
-    fn checked_end(
-        &self,
-        replica: &Arc<Replica<DataMachine>>,
-        below: Offset,
-        passes: impl Fn(&mut Presence) -> bool,
-    ) -> Offset {
-        if planted!(TrimmedUnchecked) {
-            return below;
-        }
-
-        let manifest = replica.manifest().unwrap_or_default();
-        let rows = manifest.rows_from(replica.reader().first_offset()).take_while(|row| row.base_offset < below.0);
-        self.with_presences(replica.key().partition_id(), |presences| {
-            let mut end = below;
-            for row in rows {
-                if !presences.get_mut(&row.name).is_some_and(&passes) {
-                    end = end.min(row.offsets().start);
-                }
-            }
-            end
-        })
+    let below = below.min(safe);
+    // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
+    let trimmed = if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
+    if let Err(error) = trimmed {
+        tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
     }
+}
 
-    /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
-    fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, is_short: bool, outbox: &mut dyn Outbox) {
-        let Some(committed) = replica.published_index() else { return };
-        let Some(log) = self.store.handle(replica.log_id()) else { return };
+/// Seals active segments while a disk is short of room, because only sealed ones can be uploaded and deleted.
+fn roll_for_room(local: &LocalNode, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
+    let mut free = local.store.check_space().free;
+    for replica in replicas {
+        let Some(serving) = replica.serving() else { continue };
+        let Some(manifest) = replica.manifest() else { continue };
 
-        let mut durable = committed.min(log.checkpointed_index());
-        if planted!(TrimmedByFoldedRows) {
-            durable = log.checkpointed_index();
-        }
-        if planted!(TrimmedBeforeCheckpoint) {
-            durable = committed;
-        }
-        let safe = replica.manifest().and_then(|manifest| manifest.end_as_of(durable));
-        if safe < Some(below) {
-            self.store.sync_soon(log);
-            outbox.notify_maintenance();
-        }
-        let Some(safe) = safe else { return };
-
-        let below = below.min(safe);
-        // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
-        let trimmed = if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
-        if let Err(error) = trimmed {
-            tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
-        }
-    }
-
-    /// Seals active segments while a disk is short of room, because only sealed ones can be uploaded and deleted.
-    fn roll_for_room(&self, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
-        let mut free = self.store.check_space().free;
-        for replica in replicas {
-            let Some(serving) = replica.serving() else { continue };
-            let Some(manifest) = replica.manifest() else { continue };
-
-            // While earlier segments wait for their upload, one more would not help.
-            let is_next = replica.reader().segments().last().is_some_and(|active| {
+        // While earlier segments wait for their upload, one more would not help.
+        let is_next =
+            replica.reader().segments().last().is_some_and(|active| {
                 active.bytes >= EARLY_ROLL_BYTES && active.base_offset <= manifest.untiered_from()
             });
-            let is_due =
-                is_next && replica.config().tiering.uploads() && (is_short || self.has_full_replica(replica.key()));
-            if is_due && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
-                free -= NEW_SEGMENT_BYTES;
-            }
+        let is_due = is_next
+            && replica.config().tiering.uploads()
+            && (is_short || full_disks::has_full_replica(local, replica.key()));
+        if is_due && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
+            free -= NEW_SEGMENT_BYTES;
         }
     }
 }

@@ -1,112 +1,134 @@
 //! Retention: moves the log start of partitions, then deletes the segments below it.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use highwater_core::data;
 use highwater_core::manifest::{Manifest, Row};
 use highwater_protocol::ids::{Index, Offset, Timestamp};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::{LogHandle, SegmentInfo};
+use highwater_storage::store::Store;
 
-use super::trimmed_records::is_worth_cutting;
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::NodeError;
 use crate::limits::{NEW_SEGMENT_BYTES, ROLL_FREE_BYTES};
-use crate::node::Node;
+use crate::node::cleanup::trim;
+use crate::node::cleanup::trimmed_records::is_worth_cutting;
+use crate::node::health::clock_check;
+use crate::node::local::LocalNode;
+use crate::node::space::disk_limits::DiskAccounts;
 use crate::replica::Replica;
 
-impl Node {
-    /// Moves the log start of all partitions that are led here, as their retention settings say, and deletes segments
-    /// that no reader needs.
-    pub fn apply_retention(&self, clock: Clock, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
-        let mut free = self.store.check_space().free;
-        for replica in self.hosting.all_data() {
-            let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
-            if let Err(error) = self.apply_retention_to(&replica, serving.view.log_start, &mut free, clock, outbox) {
-                tracing::warn!(replica = %replica.key(), %error, "could not read the age of the segments; keeping them");
-            }
-        }
-        self.trim()
-    }
-
-    /// Applies retention to the partitions whose prefix is near its limit. At the limit, it also seals the compacted ones, whose
-    /// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
-    pub fn free_space_of_full_prefixes(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let mut free = self.store.check_space().free;
-        for replica in self.hosting.all_data().into_iter().filter(|replica| self.is_near_disk_limit(&replica.config()))
+/// Moves the log start of all partitions that are led here, as their retention settings say, and deletes segments
+/// that no reader needs.
+pub(crate) fn apply_retention(
+    local: &LocalNode,
+    disk_accounts: &DiskAccounts,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Result<(), NodeError> {
+    let mut free = local.store.check_space().free;
+    for replica in local.replicas.all_data() {
+        let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
+        if let Err(error) =
+            apply_retention_to(&local.store, disk_accounts, &replica, serving.view.log_start, &mut free, clock, outbox)
         {
-            self.disk_accounts.wants_erasure.store(true, Ordering::Relaxed);
-            let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
-            drop(self.apply_retention_to(&replica, serving.view.log_start, &mut free, clock, outbox));
-
-            let compacts = replica.config().compacts() && self.is_at_disk_limit(&replica.config());
-            if compacts && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
-                free -= NEW_SEGMENT_BYTES;
-            }
+            tracing::warn!(replica = %replica.key(), %error, "could not read the age of the segments; keeping them");
         }
     }
+    trim_all(local, disk_accounts)
+}
 
-    fn apply_retention_to(
-        &self,
-        replica: &Arc<Replica<data::DataMachine>>,
-        log_start: Offset,
-        free: &mut u64,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), StorageError> {
-        let Some(log) = self.store.handle(replica.log_id()) else { return Ok(()) };
-        let config = replica.config();
-        self.distrust_file_times_if_behind(clock);
-        let now = clock.earliest();
+/// Applies retention to the partitions whose prefix is near its limit. At the limit, it also seals the compacted ones, whose
+/// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
+pub(crate) fn free_space_of_full_prefixes(
+    local: &LocalNode,
+    disk_accounts: &DiskAccounts,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) {
+    let mut free = local.store.check_space().free;
+    for replica in
+        local.replicas.all_data().into_iter().filter(|replica| disk_accounts.is_near_limit(&replica.config()))
+    {
+        disk_accounts.request_erasure();
+        let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
+        drop(apply_retention_to(
+            &local.store,
+            disk_accounts,
+            &replica,
+            serving.view.log_start,
+            &mut free,
+            clock,
+            outbox,
+        ));
 
-        let is_for_bucket =
-            config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, now)?;
-        let is_expired = is_for_bucket || (config.deletes() && has_active_expired(&log, config.retention_ms, now)?);
-        // On a full disk, failing to create the next segment would take the partition offline.
-        if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, is_expired, outbox) {
-            *free -= NEW_SEGMENT_BYTES;
+        let compacts = replica.config().compacts() && disk_accounts.is_at_limit(&replica.config());
+        if compacts && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
+            free -= NEW_SEGMENT_BYTES;
         }
+    }
+}
 
-        // A leader that lacks the first files has lost them, unless the bucket has them.
-        let first_offset = replica.reader().first_offset();
-        let manifest = replica.manifest().unwrap_or_default();
-        let mut start = manifest.rows().is_empty().then_some(first_offset);
-        // The log start of a mirrored topic follows the source's.
-        let mut deletes = config.deletes() && config.mirror.is_none();
-        if planted!(MirroredTopicExpires) {
-            deletes = config.deletes();
-        }
-        if deletes {
-            // The segment that was just sealed may have received more records meanwhile.
-            let local = log.ages(oldest_kept(config.retention_ms, now))?;
-            let segments = with_rows(&manifest, local);
-            start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, now));
-        }
-        // With many topics, a prefix can be full before any of its segments is.
-        if deletes && !config.tiering.is_enabled && self.is_near_disk_limit(&config) {
-            start = start.max(retained_within_segment(replica, now)?);
-        }
+/// Deletes the segments below every partition's committed log start. An error in one partition does not stop the
+/// others.
+pub(crate) fn trim_all(local: &LocalNode, disk_accounts: &DiskAccounts) -> Result<(), NodeError> {
+    let mut first = Ok(());
+    for replica in local.replicas.all_data() {
+        let Some(view) = replica.committed() else { continue };
+        first = first.and(trim::trim_replica(&local.store, disk_accounts, &replica, view.log_start));
+    }
+    Ok(first?)
+}
 
-        if let Some(start) = start
-            && start > log_start
-        {
-            drop(replica.submit(data::Request::AdvanceLogStart { log_start: start }, clock, outbox));
-        }
-        Ok(())
+fn apply_retention_to(
+    store: &Store,
+    disk_accounts: &DiskAccounts,
+    replica: &Arc<Replica<data::DataMachine>>,
+    log_start: Offset,
+    free: &mut u64,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Result<(), StorageError> {
+    let Some(log) = store.handle(replica.log_id()) else { return Ok(()) };
+    let config = replica.config();
+    clock_check::distrust_file_times_if_behind(store, clock);
+    let now = clock.earliest();
+
+    let is_for_bucket = config.tiering.uploads() && has_active_expired(&log, config.tiering.local_retention_ms, now)?;
+    let is_expired = is_for_bucket || (config.deletes() && has_active_expired(&log, config.retention_ms, now)?);
+    // On a full disk, failing to create the next segment would take the partition offline.
+    if *free >= ROLL_FREE_BYTES && replica.roll_expired(log_start, is_expired, outbox) {
+        *free -= NEW_SEGMENT_BYTES;
     }
 
-    /// Deletes the segments below every partition's committed log start. An error in one partition does not stop the
-    /// others.
-    pub fn trim(&self) -> Result<(), NodeError> {
-        let mut first = Ok(());
-        for replica in self.hosting.all_data() {
-            let Some(view) = replica.committed() else { continue };
-            first = first.and(self.trim_replica(&replica, view.log_start));
-        }
-        Ok(first?)
+    // A leader that lacks the first files has lost them, unless the bucket has them.
+    let first_offset = replica.reader().first_offset();
+    let manifest = replica.manifest().unwrap_or_default();
+    let mut start = manifest.rows().is_empty().then_some(first_offset);
+    // The log start of a mirrored topic follows the source's.
+    let mut deletes = config.deletes() && config.mirror.is_none();
+    if planted!(MirroredTopicExpires) {
+        deletes = config.deletes();
     }
+    if deletes {
+        // The segment that was just sealed may have received more records meanwhile.
+        let on_disk = log.ages(oldest_kept(config.retention_ms, now))?;
+        let segments = with_rows(&manifest, on_disk);
+        start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, now));
+    }
+    // With many topics, a prefix can be full before any of its segments is.
+    if deletes && !config.tiering.is_enabled && disk_accounts.is_near_limit(&config) {
+        start = start.max(retained_within_segment(replica, now)?);
+    }
+
+    if let Some(start) = start
+        && start > log_start
+    {
+        drop(replica.submit(data::Request::AdvanceLogStart { log_start: start }, clock, outbox));
+    }
+    Ok(())
 }
 
 /// Returns the first offset that retention keeps if it does not go by whole segments, unless that frees too little.

@@ -5,37 +5,39 @@ use std::sync::Arc;
 use highwater_core::data::DataMachine;
 use highwater_protocol::ids::Offset;
 use highwater_storage::error::StorageError;
+use highwater_storage::store::Store;
 
 use crate::base::outbox::Outbox;
 use crate::limits::ROLL_FREE_BYTES;
-use crate::node::Node;
+use crate::node::local::LocalNode;
+use crate::node::space::disk_limits::DiskAccounts;
+use crate::node::space::full_disks;
 use crate::replica::Replica;
 
-impl Node {
-    /// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.
-    pub fn trim_moved(&self, outbox: &mut dyn Outbox) {
-        for replica in self.hosting.all_data() {
-            let Some(view) = replica.committed() else { continue };
-            if view.log_start <= replica.reader().first_offset() {
-                continue;
-            }
-            let is_empty = view.log_start >= replica.reader().next_offset();
-            if is_empty && replica.serving().is_some() && self.store.check_space().free >= ROLL_FREE_BYTES {
-                // The active segment has only deleted records: close it, so that it can be deleted as well.
-                replica.roll_expired(view.log_start, false, outbox);
-            }
-            drop(self.trim_replica(&replica, view.log_start));
+/// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.
+pub(crate) fn trim_moved(local: &LocalNode, disk_accounts: &DiskAccounts, outbox: &mut dyn Outbox) {
+    for replica in local.replicas.all_data() {
+        let Some(view) = replica.committed() else { continue };
+        if view.log_start <= replica.reader().first_offset() {
+            continue;
         }
+        let is_empty = view.log_start >= replica.reader().next_offset();
+        if is_empty && replica.serving().is_some() && local.store.check_space().free >= ROLL_FREE_BYTES {
+            // The active segment has only deleted records: close it, so that it can be deleted as well.
+            replica.roll_expired(view.log_start, false, outbox);
+        }
+        drop(trim_replica(&local.store, disk_accounts, &replica, view.log_start));
     }
+}
 
-    /// Deletes the segments below a committed log start. If the node or the prefix is short of space, none are kept for
-    /// other replicas, which then get the remaining files.
-    pub(crate) fn trim_replica(
-        &self,
-        replica: &Arc<Replica<DataMachine>>,
-        log_start: Offset,
-    ) -> Result<(), StorageError> {
-        let needs_room = self.is_short_of_space() || self.is_at_disk_limit(&replica.config());
-        if needs_room { replica.trim_for_room(log_start) } else { replica.trim(log_start) }
-    }
+/// Deletes the segments below a committed log start. If the node or the prefix is short of space, none are kept for
+/// other replicas, which then get the remaining files.
+pub(super) fn trim_replica(
+    store: &Store,
+    disk_accounts: &DiskAccounts,
+    replica: &Arc<Replica<DataMachine>>,
+    log_start: Offset,
+) -> Result<(), StorageError> {
+    let needs_room = full_disks::is_short_of_space(store) || disk_accounts.is_at_limit(&replica.config());
+    if needs_room { replica.trim_for_room(log_start) } else { replica.trim(log_start) }
 }

@@ -12,17 +12,26 @@ use highwater_storage::compaction::Throttle;
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::LogId;
 use highwater_storage::reader::LogReader;
+use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::limits::{CUT_SEGMENT_PART, ROLL_FREE_BYTES, SEGMENT_OVERHEAD_BYTES};
-use crate::node::Node;
+use crate::node::cleanup::compaction::{self, Compactions};
+use crate::node::local::LocalNode;
+use crate::node::space::disk_limits::DiskAccounts;
 use crate::replica::partition::Partition;
 use crate::replica::release::KeptFor;
 
-/// The cut segments of a node.
+/// Erases trimmed records from the segments that also have records above the log start.
 #[derive(Default)]
-pub(crate) struct CutSegments {
+pub(crate) struct TrimmedRecords {
+    state: Mutex<CutSegments>,
+}
+
+/// The segments that contain the log start of their partition.
+#[derive(Default)]
+struct CutSegments {
     /// Since when each has waited, by its log and base offset. `None` if it was cut before its log was first seen.
     waiting: BTreeMap<(LogId, Offset), Option<Monotonic>>,
     /// The logs of the last look.
@@ -44,26 +53,43 @@ pub(crate) fn is_worth_cutting(reader: &LogReader, log_start: Offset) -> Result<
     Ok(freed_bytes > SEGMENT_OVERHEAD_BYTES.max(segment_bytes / CUT_SEGMENT_PART))
 }
 
-impl Node {
+impl TrimmedRecords {
     /// Seals or rewrites the cut segments that are due. Several threads may call it.
-    pub fn erase_trimmed(&self, clock: Clock, throttle: Throttle<'_>, outbox: &mut dyn Outbox) {
-        for segment in self.due_cut_segments(clock.now) {
+    pub(crate) fn erase(
+        &self,
+        local: &LocalNode,
+        disk_accounts: &DiskAccounts,
+        compactions: &Compactions,
+        clock: Clock,
+        throttle: Throttle<'_>,
+        outbox: &mut dyn Outbox,
+    ) {
+        for segment in self.due_cut_segments(local, disk_accounts, clock.now) {
             let partition = Arc::clone(&segment.partition);
             let key = (partition.log_id(), segment.base_offset);
-            match self.erase_in(&segment, clock, throttle, outbox) {
+            match erase_in(local, compactions, &segment, clock, throttle, outbox) {
                 Ok(true) => {}
                 Ok(false) | Err(StorageError::Interrupted) => continue,
                 Err(error @ StorageError::Corrupt { .. }) => partition.read_failed(error, outbox),
                 Err(error) => tracing::warn!(replica = %partition.key(), %error, "failed to erase trimmed records"),
             }
-            self.cut_segments.lock().waiting.insert(key, Some(clock.now));
+            self.state.lock().waiting.insert(key, Some(clock.now));
         }
     }
 
-    fn due_cut_segments(&self, now: Monotonic) -> Vec<CutSegment> {
+    /// Panics if a segment waits whose log was not seen at the last scan.
+    pub(crate) fn check_invariants(&self) {
+        let state = self.state.lock();
+        assert!(
+            state.waiting.keys().all(|(log, _)| state.seen_logs.contains(log)),
+            "a segment of an unknown log waits"
+        );
+    }
+
+    fn due_cut_segments(&self, local: &LocalNode, disk_accounts: &DiskAccounts, now: Monotonic) -> Vec<CutSegment> {
         let mut segments = Vec::new();
         let mut logs = BTreeSet::new();
-        for replica in self.hosting.all_data() {
+        for replica in local.replicas.all_data() {
             let Some(log_start) = replica.committed().map(|view| view.log_start) else { continue };
             logs.insert(replica.log_id());
             // A tiered file has to give the bytes of its object again (tiering rule 16).
@@ -74,7 +100,7 @@ impl Node {
             if let Some(segment) = first_kept.filter(|segment| segment.base_offset < log_start) {
                 let base_offset = segment.base_offset;
                 // The rewrite after the pause reports a segment that cannot be read.
-                let is_urgent = self.is_near_disk_limit(&replica.config())
+                let is_urgent = disk_accounts.is_near_limit(&replica.config())
                     && is_worth_cutting(replica.reader(), log_start).unwrap_or(false);
                 segments.push(CutSegment {
                     partition: replica,
@@ -86,8 +112,8 @@ impl Node {
             }
         }
 
-        let pause_ms = self.remote_config().erasure_pause_ms();
-        let mut cut_segments = self.cut_segments.lock();
+        let pause_ms = local.remote_config().erasure_pause_ms();
+        let mut cut_segments = self.state.lock();
         let before = std::mem::take(&mut *cut_segments);
         cut_segments.seen_logs = logs;
         segments.retain(|segment| {
@@ -102,45 +128,47 @@ impl Node {
         });
         segments
     }
+}
 
-    /// Takes the next step. Returns whether another pause begins.
-    fn erase_in(
-        &self,
-        segment: &CutSegment,
-        clock: Clock,
-        throttle: Throttle<'_>,
-        outbox: &mut dyn Outbox,
-    ) -> Result<bool, StorageError> {
-        let partition = &segment.partition;
-        if !segment.is_sealed {
-            // On a full disk, failing to create the next segment would take the partition offline.
-            if partition.serving().is_some() && self.store.check_space().free >= ROLL_FREE_BYTES {
-                Arc::clone(partition).seal(outbox);
-            }
-            return Ok(false);
+/// Takes the next step. Returns whether another pause begins.
+fn erase_in(
+    local: &LocalNode,
+    compactions: &Compactions,
+    segment: &CutSegment,
+    clock: Clock,
+    throttle: Throttle<'_>,
+    outbox: &mut dyn Outbox,
+) -> Result<bool, StorageError> {
+    let partition = &segment.partition;
+    if !segment.is_sealed {
+        // On a full disk, failing to create the next segment would take the partition offline.
+        if partition.serving().is_some() && local.store.check_space().free >= ROLL_FREE_BYTES {
+            Arc::clone(partition).seal(outbox);
         }
-        let Some(log) = self.store.handle(partition.log_id()) else { return Ok(false) };
-        if !log.has_trimmed_records(segment.log_start)? {
-            return Ok(true);
-        }
-
-        let cleaner = self.cleaner_config();
-        let config = Arc::clone(partition).topic_config();
-        let kept_for = if segment.is_urgent { KeptFor::Alive } else { KeptFor::All };
-        let Some(options) = self.compaction_options(partition, &config, kept_for, &cleaner, clock) else {
-            return Ok(false);
-        };
-        if !self.claim(partition, &options, &cleaner) {
-            return Ok(false);
-        }
-        let erased = log.erase_trimmed(segment.log_start, &options, &mut self.watching_space(throttle));
-        self.compacting.lock().remove(&log.id());
-
-        let erased = erased?;
-        if let Some(needed_bytes) = erased.needed_bytes {
-            tracing::warn!(replica = %partition.key(), needed_bytes, "cannot erase trimmed records: the new segment does not fit on the disk; free space");
-            return Ok(true);
-        }
-        Ok(erased.segments > 0)
+        return Ok(false);
     }
+    let Some(log) = local.store.handle(partition.log_id()) else { return Ok(false) };
+    if !log.has_trimmed_records(segment.log_start)? {
+        return Ok(true);
+    }
+
+    let cleaner = compaction::cleaner_config(local);
+    let config = Arc::clone(partition).topic_config();
+    let kept_for = if segment.is_urgent { KeptFor::Alive } else { KeptFor::All };
+    let Some(options) = compaction::compaction_options(local, partition, &config, kept_for, &cleaner, clock) else {
+        return Ok(false);
+    };
+    if !compactions.claim(local, partition, &options, &cleaner) {
+        return Ok(false);
+    }
+    let erased =
+        log.erase_trimmed(segment.log_start, &options, &mut compaction::watching_space(&local.store, throttle));
+    compactions.release(log.id());
+
+    let erased = erased?;
+    if let Some(needed_bytes) = erased.needed_bytes {
+        tracing::warn!(replica = %partition.key(), needed_bytes, "cannot erase trimmed records: the new segment does not fit on the disk; free space");
+        return Ok(true);
+    }
+    Ok(erased.segments > 0)
 }

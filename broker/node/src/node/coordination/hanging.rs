@@ -15,23 +15,30 @@ use highwater_core::txn::{self, Description};
 use highwater_core::view::ReaderView;
 use highwater_core::{data, group};
 use highwater_protocol::ids::{Monotonic, Offset, PartitionId};
+use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
 use crate::limits::HANGING_CHECK_MS;
-use crate::node::Node;
 use crate::node::coordination::effects::PendingResponse;
+use crate::node::local::LocalNode;
 use crate::peer::messages::{KnownRequest, KnownResponse, PeerRequest, PeerResponse};
 use crate::peer::transactions::ProducerInPartition;
 use crate::replica::replies::Reply;
 
 /// An open transaction with its partition.
-type Candidate = (PartitionId, OpenTransaction);
+pub(crate) type Candidate = (PartitionId, OpenTransaction);
+
+/// Finds and aborts hanging transactions in the partitions that this node leads.
+#[derive(Default)]
+pub(crate) struct HangingTransactions {
+    check: Mutex<HangingCheck>,
+}
 
 /// The state of the periodic check.
 #[derive(Default)]
-pub(crate) struct HangingCheck {
+struct HangingCheck {
     next: Monotonic,
     /// Where the transactions began that were open at the last check.
     open_before: BTreeSet<(PartitionId, Offset)>,
@@ -40,115 +47,19 @@ pub(crate) struct HangingCheck {
     aborted: u64,
 }
 
-impl Node {
+impl HangingTransactions {
     /// How many hanging transactions this node has found and aborted since its start.
-    pub fn hanging_transactions_aborted(&self) -> u64 {
-        self.hanging.lock().aborted
-    }
-
-    /// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads here.
-    fn unfinished_transactions(
-        &self,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> impl Future<Output = Vec<(i32, Vec<Description>)>> + Send + use<> {
-        let mut replies = Vec::new();
-        for coordinator in self.txns().into_iter().filter(|coordinator| coordinator.serving().is_some()) {
-            let partition = coordinator.key().partition;
-            let reply = coordinator.ask(txn::requests::ListUnfinished, clock, outbox);
-            replies.push(reply.map(move |unfinished| Some((partition, unfinished.ok()?))));
-        }
-        join_all(replies).map(|replies| replies.into_iter().flatten().collect())
-    }
-
-    /// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not answer.
-    pub fn find_hanging(
-        &self,
-        mut candidates: Vec<Candidate>,
-        outbox: &mut dyn Outbox,
-    ) -> impl Future<Output = Option<Vec<Candidate>>> + Send + use<> {
-        let request = KnownRequest { open: candidates.iter().map(producer_of).collect() };
-        let topic = self.image().topic(TRANSACTIONS_TOPIC).cloned();
-        let mut leader_nodes = BTreeSet::new();
-        if let Some(topic) = &topic {
-            for partition in &topic.partitions {
-                leader_nodes.extend(self.leader(topic.id, partition.index).map(|leader| leader.node_id));
-            }
-        }
-
-        let mut replies = Vec::new();
-        for node_id in leader_nodes {
-            let (sender, reply) = Reply::pair();
-            let handler = move |response, outbox: &mut dyn Outbox| sender.send(Ok(response), outbox);
-            self.context.requests.send(node_id, PeerRequest::Known(request.clone()), Box::new(handler), outbox);
-            replies.push(reply);
-        }
-
-        async move {
-            let mut coordinators = BTreeSet::new();
-            let mut known = BTreeSet::new();
-            for reply in replies {
-                let Ok(Some(PeerResponse::Known(response))) = reply.await else { return None };
-                coordinators.extend(response.coordinators);
-                known.extend(response.known);
-            }
-            candidates.retain(|candidate| !known.contains(&producer_of(candidate)));
-
-            // A coordinator that has not answered may know the transaction (transaction rule 17).
-            let mut have_all_answered =
-                topic?.partitions.iter().all(|partition| coordinators.contains(&partition.index));
-            if planted!(SilentCoordinatorIgnored) {
-                have_all_answered = true;
-            }
-            have_all_answered.then_some(candidates)
-        }
-    }
-
-    /// Aborts a transaction that [`Self::find_hanging`] has returned. The result is false if it has changed or ended since.
-    pub fn abort_hanging(
-        &self,
-        ((topic_id, partition), hanging): Candidate,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> BoxFuture<'static, Result<bool, ReplicaError>> {
-        let (key, result) = if let Some(replica) = self.data(topic_id, partition) {
-            let reply = replica.submit(data::Request::AbortHanging(hanging), clock, outbox);
-            (replica.key().clone(), async { Ok(reply.await? == data::Reply::MarkerWritten) }.boxed())
-        } else if let Some(replica) = self.group(topic_id, partition) {
-            let reply = replica.ask(group::requests::AbortHanging(hanging), clock, outbox);
-            (replica.key().clone(), reply.boxed())
-        } else {
-            return Reply::rejected(ReplicaError::Closing).boxed();
-        };
-
-        let producer_id = hanging.producer.id;
-        let first_offset = hanging.first_offset.0;
-        Box::pin(result.inspect(move |result: &Result<bool, ReplicaError>| {
-            if matches!(result, Ok(true)) {
-                tracing::warn!(replica = %key, producer_id, first_offset, "aborted a transaction that no coordinator knows");
-            }
-        }))
-    }
-
-    /// Answers [`Self::find_hanging`] of any node.
-    pub(crate) fn known_transactions(
-        &self,
-        request: &KnownRequest,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> PendingResponse {
-        let open: BTreeSet<ProducerInPartition> = request.open.iter().cloned().collect();
-        let answers = self.unfinished_transactions(clock, outbox);
-        Box::pin(async move { PeerResponse::Known(known_among(&open, &answers.await)) })
+    pub(crate) fn aborted_count(&self) -> u64 {
+        self.check.lock().aborted
     }
 
     /// Continues the periodic check: searches, aborts what was found, and counts it.
-    pub(crate) fn check_hanging_transactions(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let HangingCheck { next, open_before, search, aborts, aborted } = &mut *self.hanging.lock();
+    pub(crate) fn check(&self, local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) {
+        let HangingCheck { next, open_before, search, aborts, aborted } = &mut *self.check.lock();
         if let Some(hanging) = search.as_mut().and_then(FutureExt::now_or_never) {
             *search = None;
             for transaction in hanging.into_iter().flatten() {
-                aborts.push(self.abort_hanging(transaction, clock, outbox));
+                aborts.push(abort_hanging(local, transaction, clock, outbox));
             }
         }
 
@@ -166,26 +77,127 @@ impl Node {
         *next = clock.now.after_ms(HANGING_CHECK_MS);
 
         // Only transactions that were open at the last check, too, are worth a question.
-        let mut open = self.open_transactions();
+        let mut open = open_transactions(local);
         let before = std::mem::replace(open_before, open.iter().map(start_of).collect());
         open.retain(|candidate| before.contains(&start_of(candidate)));
         if planted!(HangingIgnored) {
             open.clear();
         }
-        *search = if open.is_empty() { None } else { Some(self.find_hanging(open, outbox).boxed()) };
+        *search = if open.is_empty() { None } else { Some(find_hanging(local, open, outbox).boxed()) };
     }
 
-    /// Returns the transactions that block consumers of the partitions that are led here.
-    fn open_transactions(&self) -> Vec<Candidate> {
-        let mut all = Vec::new();
-        for partition in self.partitions() {
-            if partition.serving().is_some_and(|serving| serving.view.unstable_from().is_some()) {
-                let id = partition.key().partition_id();
-                all.extend(partition.open_transactions().into_iter().map(|open| (id, open)));
-            }
-        }
-        all
+    /// Panics if the coordinators are being asked although no transaction was open at the last check.
+    pub(crate) fn check_invariants(&self) {
+        let check = self.check.lock();
+        assert!(check.search.is_none() || !check.open_before.is_empty(), "a search runs without an open transaction");
     }
+}
+
+/// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not answer.
+pub(crate) fn find_hanging(
+    local: &LocalNode,
+    mut candidates: Vec<Candidate>,
+    outbox: &mut dyn Outbox,
+) -> impl Future<Output = Option<Vec<Candidate>>> + Send + use<> {
+    let request = KnownRequest { open: candidates.iter().map(producer_of).collect() };
+    let topic = local.image().topic(TRANSACTIONS_TOPIC).cloned();
+    let mut leader_nodes = BTreeSet::new();
+    if let Some(topic) = &topic {
+        for partition in &topic.partitions {
+            leader_nodes.extend(local.leader(topic.id, partition.index).map(|leader| leader.node_id));
+        }
+    }
+
+    let mut replies = Vec::new();
+    for node_id in leader_nodes {
+        let (sender, reply) = Reply::pair();
+        let handler = move |response, outbox: &mut dyn Outbox| sender.send(Ok(response), outbox);
+        local.context.requests.send(node_id, PeerRequest::Known(request.clone()), Box::new(handler), outbox);
+        replies.push(reply);
+    }
+
+    async move {
+        let mut coordinators = BTreeSet::new();
+        let mut known = BTreeSet::new();
+        for reply in replies {
+            let Ok(Some(PeerResponse::Known(response))) = reply.await else { return None };
+            coordinators.extend(response.coordinators);
+            known.extend(response.known);
+        }
+        candidates.retain(|candidate| !known.contains(&producer_of(candidate)));
+
+        // A coordinator that has not answered may know the transaction (transaction rule 17).
+        let mut have_all_answered = topic?.partitions.iter().all(|partition| coordinators.contains(&partition.index));
+        if planted!(SilentCoordinatorIgnored) {
+            have_all_answered = true;
+        }
+        have_all_answered.then_some(candidates)
+    }
+}
+
+/// Aborts a transaction that [`Self::find_hanging`] has returned. The result is false if it has changed or ended since.
+pub(crate) fn abort_hanging(
+    local: &LocalNode,
+    ((topic_id, partition), hanging): Candidate,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> BoxFuture<'static, Result<bool, ReplicaError>> {
+    let (key, result) = if let Some(replica) = local.replicas.data(topic_id, partition) {
+        let reply = replica.submit(data::Request::AbortHanging(hanging), clock, outbox);
+        (replica.key().clone(), async { Ok(reply.await? == data::Reply::MarkerWritten) }.boxed())
+    } else if let Some(replica) = local.replicas.group(topic_id, partition) {
+        let reply = replica.ask(group::requests::AbortHanging(hanging), clock, outbox);
+        (replica.key().clone(), reply.boxed())
+    } else {
+        return Reply::rejected(ReplicaError::Closing).boxed();
+    };
+
+    let producer_id = hanging.producer.id;
+    let first_offset = hanging.first_offset.0;
+    Box::pin(result.inspect(move |result: &Result<bool, ReplicaError>| {
+            if matches!(result, Ok(true)) {
+                tracing::warn!(replica = %key, producer_id, first_offset, "aborted a transaction that no coordinator knows");
+            }
+        }))
+}
+
+/// Answers [`Self::find_hanging`] of any node.
+pub(crate) fn known_transactions(
+    local: &LocalNode,
+    request: &KnownRequest,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> PendingResponse {
+    let open: BTreeSet<ProducerInPartition> = request.open.iter().cloned().collect();
+    let answers = unfinished_transactions(local, clock, outbox);
+    Box::pin(async move { PeerResponse::Known(known_among(&open, &answers.await)) })
+}
+
+/// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads here.
+fn unfinished_transactions(
+    local: &LocalNode,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> impl Future<Output = Vec<(i32, Vec<Description>)>> + Send + use<> {
+    let mut replies = Vec::new();
+    for coordinator in local.replicas.all_txns().into_iter().filter(|coordinator| coordinator.serving().is_some()) {
+        let partition = coordinator.key().partition;
+        let reply = coordinator.ask(txn::requests::ListUnfinished, clock, outbox);
+        replies.push(reply.map(move |unfinished| Some((partition, unfinished.ok()?))));
+    }
+    join_all(replies).map(|replies| replies.into_iter().flatten().collect())
+}
+
+/// Returns the transactions that block consumers of the partitions that are led here.
+fn open_transactions(local: &LocalNode) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for partition in local.replicas.partitions() {
+        if partition.serving().is_some_and(|serving| serving.view.unstable_from().is_some()) {
+            let id = partition.key().partition_id();
+            all.extend(partition.open_transactions().into_iter().map(|open| (id, open)));
+        }
+    }
+    all
 }
 
 /// Names a transaction as coordinators know it.

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 use crate::peer::messages::{Lags, PartitionLag, PartitionOffset, PartitionOffsets, PeerRequest, PeerResponse};
 use crate::replica::replies::Reply;
 
@@ -35,87 +35,89 @@ pub struct Lag {
     pub deleted: i64,
 }
 
-impl Node {
-    /// Returns the lag as the replica on this node knows it, if there is one. A follower may be slightly behind.
-    pub fn lag(&self, topic: Uuid, partition: i32, offset: i64) -> Option<Lag> {
-        let partition = self.partition(topic, partition)?;
+/// Returns the lag as the replica on this node knows it, if there is one. A follower may be slightly behind.
+pub(crate) fn lag_of(local: &LocalNode, topic: Uuid, partition: i32, offset: i64) -> Option<Lag> {
+    let partition = local.replicas.partition(topic, partition)?;
+    let view = partition.committed()?;
+    let from = Offset(offset).max(view.log_start);
+
+    // Without transactions, the first batch is enough.
+    let batches = if local.image().topic(TRANSACTIONS_TOPIC).is_some() { EXACT_BATCHES } else { 1 };
+    // The reader of the records reports read errors.
+    let on_disk = from.max(partition.reader().first_offset());
+    let unread = partition.reader().unread(on_disk, view.high_watermark, batches).ok();
+
+    let mut time = unread.and_then(|unread| unread.since);
+    // Nothing waits for the bucket here. Each of its offsets counts as a record, and the row tells the time.
+    if from < on_disk
+        && let Some(manifest) = partition.manifest()
+    {
+        time = manifest.rows_from(from).next().map(|row| row.timestamp_near(from)).or(time);
+    }
+
+    let mut records = view.high_watermark.0.saturating_sub(from.0).max(0);
+    if let Some(unread) = unread {
+        let in_bucket = on_disk.0 - from.0;
+        records = records.min(in_bucket + unread.records);
+    }
+    // Clients without a clock send -1 or 0.
+    let since = time.map(|time| time.0).filter(|time| *time > 0);
+    Some(Lag { records, since, deleted: from.0.saturating_sub(offset.max(0)) })
+}
+
+/// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
+pub(crate) fn lag_at(local: &LocalNode, position: &PartitionOffset) -> Option<Lag> {
+    let topic = Uuid::from_slice(&position.topic_id).ok()?;
+    let mut offset = position.offset;
+    if let Some(client) = position.client {
+        let partition = local.replicas.partition(topic, position.partition)?;
+        partition.serving()?;
+        offset = partition.first_fetches().start_of(ClientDigest(client))?.0;
+    }
+    if let Some(term) = position.term {
+        let partition = local.replicas.partition(topic, position.partition)?;
         let view = partition.committed()?;
-        let from = Offset(offset).max(view.log_start);
+        let end = partition.epoch_end(LeaderEpoch(term), view.high_watermark);
+        offset = offset.min(end.map_or(view.log_start, |(_, end)| end).0);
+    }
+    lag_of(local, topic, position.partition, offset)
+}
 
-        // Without transactions, the first batch is enough.
-        let batches = if self.image().topic(TRANSACTIONS_TOPIC).is_some() { EXACT_BATCHES } else { 1 };
-        // The reader of the records reports read errors.
-        let local = from.max(partition.reader().first_offset());
-        let unread = partition.reader().unread(local, view.high_watermark, batches).ok();
-
-        let mut time = unread.and_then(|unread| unread.since);
-        // Nothing waits for the bucket here. Each of its offsets counts as a record, and the row tells the time.
-        if from < local
-            && let Some(manifest) = partition.manifest()
+/// Asks the leaders on other nodes, with one request each.
+pub(crate) fn request_lags(
+    local: &LocalNode,
+    positions: Vec<PartitionOffset>,
+    outbox: &mut dyn Outbox,
+) -> Vec<Reply<Lags>> {
+    let mut by_leader: BTreeMap<i32, (Leader, Vec<PartitionOffset>)> = BTreeMap::new();
+    for position in positions {
+        let topic = Uuid::from_slice(&position.topic_id).unwrap_or_default();
+        if let Some(leader) = local.leader(topic, position.partition)
+            && leader.node_id != local.node_id()
+            && local.is_alive(leader.node_id)
         {
-            time = manifest.rows_from(from).next().map(|row| row.timestamp_near(from)).or(time);
+            let (_, offsets) = by_leader.entry(leader.node_id).or_insert((leader, Vec::new()));
+            offsets.push(position);
         }
-
-        let mut records = view.high_watermark.0.saturating_sub(from.0).max(0);
-        if let Some(unread) = unread {
-            let in_bucket = local.0 - from.0;
-            records = records.min(in_bucket + unread.records);
-        }
-        // Clients without a clock send -1 or 0.
-        let since = time.map(|time| time.0).filter(|time| *time > 0);
-        Some(Lag { records, since, deleted: from.0.saturating_sub(offset.max(0)) })
     }
 
-    /// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
-    pub fn lag_at(&self, position: &PartitionOffset) -> Option<Lag> {
-        let topic = Uuid::from_slice(&position.topic_id).ok()?;
-        let mut offset = position.offset;
-        if let Some(client) = position.client {
-            let partition = self.partition(topic, position.partition)?;
-            partition.serving()?;
-            offset = partition.first_fetches().start_of(ClientDigest(client))?.0;
-        }
-        if let Some(term) = position.term {
-            let partition = self.partition(topic, position.partition)?;
-            let view = partition.committed()?;
-            let end = partition.epoch_end(LeaderEpoch(term), view.high_watermark);
-            offset = offset.min(end.map_or(view.log_start, |(_, end)| end).0);
-        }
-        self.lag(topic, position.partition, offset)
+    let mut replies = Vec::new();
+    for (leader, offsets) in by_leader.into_values() {
+        let request = PeerRequest::Lags(PartitionOffsets { offsets });
+        replies.push(local.ask_leader(leader, request, lags_in, outbox));
     }
+    replies
+}
 
-    /// Asks the leaders on other nodes, with one request each.
-    pub fn request_lags(&self, positions: Vec<PartitionOffset>, outbox: &mut dyn Outbox) -> Vec<Reply<Lags>> {
-        let mut by_leader: BTreeMap<i32, (Leader, Vec<PartitionOffset>)> = BTreeMap::new();
-        for position in positions {
-            let topic = Uuid::from_slice(&position.topic_id).unwrap_or_default();
-            if let Some(leader) = self.leader(topic, position.partition)
-                && leader.node_id != self.identity.node_id
-                && self.is_alive(leader.node_id)
-            {
-                let (_, offsets) = by_leader.entry(leader.node_id).or_insert((leader, Vec::new()));
-                offsets.push(position);
-            }
+/// Answers another node's request.
+pub(crate) fn local_lags(local: &LocalNode, positions: &PartitionOffsets) -> Lags {
+    let mut lags = Vec::new();
+    for position in &positions.offsets {
+        if let Some(Lag { records, since, deleted }) = lag_at(local, position) {
+            lags.push(PartitionLag { position: Some(position.clone()), records, since, deleted });
         }
-
-        let mut replies = Vec::new();
-        for (leader, offsets) in by_leader.into_values() {
-            let request = PeerRequest::Lags(PartitionOffsets { offsets });
-            replies.push(self.ask_leader(leader, request, lags_in, outbox));
-        }
-        replies
     }
-
-    /// Answers another node's request.
-    pub(crate) fn local_lags(&self, positions: &PartitionOffsets) -> Lags {
-        let mut lags = Vec::new();
-        for position in &positions.offsets {
-            if let Some(Lag { records, since, deleted }) = self.lag_at(position) {
-                lags.push(PartitionLag { position: Some(position.clone()), records, since, deleted });
-            }
-        }
-        Lags { lags }
-    }
+    Lags { lags }
 }
 
 fn lags_in(response: PeerResponse) -> Option<Lags> {

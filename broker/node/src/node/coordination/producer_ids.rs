@@ -22,4 +22,10 @@ impl ProducerIds {
     pub fn refill(&self, first: i64, count: i64) {
         *self.0.lock() = first..first.saturating_add(count);
     }
+
+    /// Panics if more ids were handed out than the block has.
+    pub(crate) fn check_invariants(&self) {
+        let block = self.0.lock();
+        assert!(block.start <= block.end, "the block of producer ids is overdrawn");
+    }
 }

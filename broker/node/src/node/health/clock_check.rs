@@ -2,13 +2,20 @@
 
 use highwater_core::config::declared::tiering::REMOTE_BUCKET;
 use highwater_protocol::ids::Monotonic;
+use highwater_storage::store::Store;
+use parking_lot::Mutex;
 
-use crate::base::clock::{Clock, ClockBase, MajorityTime};
+use crate::base::clock::{Clock, ClockBase};
 use crate::limits::{CLOCK_CHECK_MS, SIGNATURE_SKEW_MS, WRONG_CLOCK_CHECKS};
-use crate::node::Node;
+use crate::node::local::LocalNode;
+
+/// Watches the wall clock of this host.
+pub(crate) struct ClockCheck {
+    state: Mutex<ClockFindings>,
+}
 
 /// What the last checks have found.
-pub(crate) struct ClockCheck {
+struct ClockFindings {
     next: Monotonic,
     host: ClockBase,
     /// The checks in a row at which the clock was wrong.
@@ -18,24 +25,18 @@ pub(crate) struct ClockCheck {
 
 impl ClockCheck {
     pub(crate) fn new(clock: Clock) -> Self {
-        Self { next: clock.now, host: clock.of_host(), wrong_checks: 0, cannot_sign: false }
-    }
-}
-
-impl Node {
-    /// The majority's time, with which the caller corrects each reading of the clocks.
-    pub fn majority_time(&self) -> &MajorityTime {
-        &self.options.majority_time
+        let findings = ClockFindings { next: clock.now, host: clock.of_host(), wrong_checks: 0, cannot_sign: false };
+        Self { state: Mutex::new(findings) }
     }
 
-    pub(crate) fn check_clock(&self, clock: Clock) {
-        self.distrust_file_times_if_behind(clock);
-        let mut check = self.clock_check.lock();
+    pub(crate) fn check(&self, local: &LocalNode, clock: Clock) {
+        distrust_file_times_if_behind(&local.store, clock);
+        let mut check = self.state.lock();
         if clock.now < check.next {
             return;
         }
         check.next = clock.now.after_ms(CLOCK_CHECK_MS);
-        self.context.clocks.compare(clock);
+        local.context.clocks.compare(clock);
 
         let host = clock.of_host();
         let before = std::mem::replace(&mut check.host, host);
@@ -53,26 +54,35 @@ impl Node {
         } else if was_wrong && !is_wrong {
             tracing::info!("using the clock of this host again");
         }
-        check.cannot_sign = is_wrong && clock.skew_ms.unsigned_abs() > SIGNATURE_SKEW_MS && self.uses_s3();
-    }
-
-    /// Records without timestamps are as old as their file, which gets its time from the host's clock.
-    pub(crate) fn distrust_file_times_if_behind(&self, clock: Clock) {
-        if clock.skew_ms < 0 {
-            self.store.distrust_file_times_before(clock.wall);
-        }
+        check.cannot_sign = is_wrong && clock.skew_ms.unsigned_abs() > SIGNATURE_SKEW_MS && uses_s3(local);
     }
 
     /// Whether a node's clock is so wrong that S3 would reject its requests, so that other nodes should lead.
-    pub(crate) fn cannot_sign(&self, node_id: i32) -> bool {
-        if node_id == self.identity.node_id {
-            self.clock_check.lock().cannot_sign
+    pub(crate) fn cannot_sign(&self, local: &LocalNode, node_id: i32) -> bool {
+        if node_id == local.node_id() {
+            self.state.lock().cannot_sign
         } else {
-            self.context.clocks.cannot_sign(node_id)
+            local.context.clocks.cannot_sign(node_id)
         }
     }
 
-    fn uses_s3(&self) -> bool {
-        self.setting(REMOTE_BUCKET).is_some_and(|url| url.to_ascii_lowercase().starts_with("s3://"))
+    /// Panics if this node refuses to sign requests although its clock does not count as wrong.
+    pub(crate) fn check_invariants(&self) {
+        let state = self.state.lock();
+        assert!(
+            !state.cannot_sign || state.wrong_checks >= WRONG_CLOCK_CHECKS,
+            "a good clock counts as unable to sign"
+        );
     }
+}
+
+/// Records without timestamps are as old as their file, which gets its time from the host's clock.
+pub(crate) fn distrust_file_times_if_behind(store: &Store, clock: Clock) {
+    if clock.skew_ms < 0 {
+        store.distrust_file_times_before(clock.wall);
+    }
+}
+
+fn uses_s3(local: &LocalNode) -> bool {
+    local.setting(REMOTE_BUCKET).is_some_and(|url| url.to_ascii_lowercase().starts_with("s3://"))
 }

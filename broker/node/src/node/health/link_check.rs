@@ -4,8 +4,10 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use crate::base::outbox::Outbox;
+use crate::context::NodeContext;
 use crate::limits::{LARGEST_LINK_TEST_BYTES, LINK_TEST_BYTES};
-use crate::node::Node;
+use crate::node::health::stuck_disks::StuckDisks;
+use crate::node::local::LocalNode;
 use crate::peer::frame::PeerMessage;
 use crate::peer::queue::{Lane, PeerQueue};
 use crate::peer::reports::LinkTest;
@@ -32,95 +34,93 @@ struct Delivery {
     waited_ticks: u32,
 }
 
-impl Node {
-    /// Whether a node that runs gets nothing over this connection. A proxy or a firewall may have lost it, so a new one may help.
-    pub fn is_connection_dead(&self, to: i32, lane: Lane) -> bool {
-        let Some(report) = self.context.reports.of(to) else { return false };
-        if lane == Lane::Control {
-            return report.unheard.contains(&self.identity.node_id) && !self.is_deposed();
+/// Whether a node that runs gets nothing over this connection. A proxy or a firewall may have lost it, so a new one may help.
+pub(crate) fn is_connection_dead(local: &LocalNode, stuck_disks: &StuckDisks, to: i32, lane: Lane) -> bool {
+    let Some(report) = local.context.reports.of(to) else { return false };
+    if lane == Lane::Control {
+        return report.unheard.contains(&local.node_id()) && !stuck_disks.is_deposed(local);
+    }
+    local.peer_queue(to).is_some_and(|queue| queue.watches[&lane].is_dead())
+}
+
+/// Tests the links to `peers`, updates their replication windows, and returns their progress. Call it at each tick.
+pub(super) fn check_links(local: &LocalNode, peers: &[i32], outbox: &mut dyn Outbox) -> LinkProgress {
+    answer_calls_for_tests(local, peers);
+    let flush_time = local.store.journal_queue().estimate().flush_time();
+    let mut progress = LinkProgress::default();
+    let mut deliveries = Vec::new();
+    for &peer in peers {
+        let Some(queue) = local.peer_queue(peer) else { continue };
+        let report = local.context.reports.of(peer);
+        if report.as_ref().is_some_and(|report| !report.unheard.contains(&local.node_id())) {
+            send_tests(&local.context, peer, &queue, outbox);
+            deliveries.push(Delivery::take(&queue));
+            progress.has_entries_in_flight |= queue.bytes_in_flight() > 0;
         }
-        self.peer_queue(to).is_some_and(|queue| queue.watches[&lane].is_dead())
+        if queue.watches.values().any(|watch| watch.is_stalled()) {
+            progress.stalled.push(peer);
+        }
+
+        // With `flush.mode=os`, confirmations do not wait for the follower's disk.
+        let is_congested = report.is_some_and(|report| report.is_congested);
+        let last_admitted = if is_congested { Priority::Small } else { Priority::Move };
+        queue.window.tick(last_admitted, flush_time);
+        queue.window.serve(outbox);
     }
 
-    /// Tests the links to `peers`, updates their replication windows, and returns their progress. Call it at each tick.
-    pub(crate) fn check_links(&self, peers: &[i32], outbox: &mut dyn Outbox) -> LinkProgress {
-        self.answer_calls_for_tests(peers);
-        let flush_time = self.store.journal_queue().estimate().flush_time();
-        let mut progress = LinkProgress::default();
-        let mut deliveries = Vec::new();
-        for &peer in peers {
-            let Some(queue) = self.peer_queue(peer) else { continue };
-            let report = self.context.reports.of(peer);
-            if report.as_ref().is_some_and(|report| !report.unheard.contains(&self.identity.node_id)) {
-                self.send_tests(peer, &queue, outbox);
-                deliveries.push(Delivery::take(&queue));
-                progress.has_entries_in_flight |= queue.bytes_in_flight() > 0;
-            }
-            if queue.watches.values().any(|watch| watch.is_stalled()) {
-                progress.stalled.push(peer);
-            }
-
-            // With `flush.mode=os`, confirmations do not wait for the follower's disk.
-            let is_congested = report.is_some_and(|report| report.is_congested);
-            let last_admitted = if is_congested { Priority::Small } else { Priority::Move };
-            queue.window.tick(last_admitted, flush_time);
-            queue.window.serve(outbox);
-        }
-
-        deliveries.sort_unstable_by_key(|delivery| Reverse(delivery.waited_ticks));
-        progress.waited_ticks = deliveries.get(WITNESSES - 1).map_or(0, |delivery| delivery.waited_ticks);
-        // If the wait of a link does not count, its bytes would look quick.
-        if progress.waited_ticks == 0 {
-            deliveries.retain(|delivery| delivery.waited_ticks == 0);
-        }
-        progress.delivered_bytes = deliveries.iter().map(|delivery| delivery.bytes).fold(0, u64::saturating_add);
-        progress
+    deliveries.sort_unstable_by_key(|delivery| Reverse(delivery.waited_ticks));
+    progress.waited_ticks = deliveries.get(WITNESSES - 1).map_or(0, |delivery| delivery.waited_ticks);
+    // If the wait of a link does not count, its bytes would look quick.
+    if progress.waited_ticks == 0 {
+        deliveries.retain(|delivery| delivery.waited_ticks == 0);
     }
+    progress.delivered_bytes = deliveries.iter().map(|delivery| delivery.bytes).fold(0, u64::saturating_add);
+    progress
+}
 
-    fn send_tests(&self, peer: i32, queue: &PeerQueue, outbox: &mut dyn Outbox) {
-        if queue.window.holds_up_commits() {
-            queue.suspect();
-        }
-        for (&lane, watch) in &queue.watches {
-            let Some((number, bytes)) = watch.tick(self.context.heartbeats.incarnation) else { continue };
-            // The internal lane has no large packets to test, and its entries should not wait.
-            let padding = if lane == Lane::Internal { Vec::new() } else { vec![0; bytes] };
-            let lane_number = lane.number().expect("a lane for entries has a number");
-            let test = LinkTest { number, padding: padding.into(), lane: lane_number };
-            self.context.peers.send_on(lane, peer, &PeerMessage::LinkTest(test), outbox);
+/// Tests a slow node's links with about twice `bytes`, so that they count as slow until they can deliver more.
+pub(super) fn test_links(local: &LocalNode, peers: &[i32], bytes: u64) {
+    let test_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_TEST_BYTES, LARGEST_LINK_TEST_BYTES);
+    for queue in witness_queues(local, peers) {
+        queue.watches[&Lane::Appends(0)].suspect(test_bytes);
+    }
+}
+
+fn send_tests(context: &NodeContext, peer: i32, queue: &PeerQueue, outbox: &mut dyn Outbox) {
+    if queue.window.holds_up_commits() {
+        queue.suspect();
+    }
+    for (&lane, watch) in &queue.watches {
+        let Some((number, bytes)) = watch.tick(context.heartbeats.incarnation) else { continue };
+        // The internal lane has no large packets to test, and its entries should not wait.
+        let padding = if lane == Lane::Internal { Vec::new() } else { vec![0; bytes] };
+        let lane_number = lane.number().expect("a lane for entries has a number");
+        let test = LinkTest { number, padding: padding.into(), lane: lane_number };
+        context.peers.send_on(lane, peer, &PeerMessage::LinkTest(test), outbox);
+    }
+}
+
+/// Sends more than a node whose deliveries are behind. Otherwise it could not tell whether it is slow, or only busier.
+fn answer_calls_for_tests(local: &LocalNode, peers: &[i32]) {
+    let own = local.node_id();
+    let table = local.context.reports.table();
+    let Some(own_pace) = table.0.get(&own).map(|report| report.deliveries) else { return };
+    let asking = table.0.values().filter(|report| report.asks_for_tests);
+    let Some(bytes) = asking.map(|report| report.deliveries.bytes).min() else { return };
+    drop(table);
+    if !own_pace.is_behind() && (own_pace.bytes..LARGEST_LINK_TEST_BYTES as u64).contains(&bytes) {
+        for queue in witness_queues(local, peers) {
+            queue.watches[&Lane::Appends(0)].begin_series(bytes as usize);
         }
     }
+}
 
-    /// Sends more than a node whose deliveries are behind. Otherwise it could not tell whether it is slow, or only busier.
-    fn answer_calls_for_tests(&self, peers: &[i32]) {
-        let own = self.identity.node_id;
-        let table = self.context.reports.table();
-        let Some(own_pace) = table.0.get(&own).map(|report| report.deliveries) else { return };
-        let asking = table.0.values().filter(|report| report.asks_for_tests);
-        let Some(bytes) = asking.map(|report| report.deliveries.bytes).min() else { return };
-        drop(table);
-        if !own_pace.is_behind() && (own_pace.bytes..LARGEST_LINK_TEST_BYTES as u64).contains(&bytes) {
-            for queue in self.witnesses(peers) {
-                queue.watches[&Lane::Appends(0)].begin_series(bytes as usize);
-            }
-        }
-    }
-
-    /// Tests a slow node's links with about twice `bytes`, so that they count as slow until they can deliver more.
-    pub(crate) fn test_links(&self, peers: &[i32], bytes: u64) {
-        let test_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_TEST_BYTES, LARGEST_LINK_TEST_BYTES);
-        for queue in self.witnesses(peers) {
-            queue.watches[&Lane::Appends(0)].suspect(test_bytes);
-        }
-    }
-
-    fn witnesses(&self, peers: &[i32]) -> Vec<Arc<PeerQueue>> {
-        let own = self.identity.node_id;
-        // Each node takes the next ones, so that no node gets all tests.
-        let (lower, higher) = peers.split_at(peers.partition_point(|peer| *peer < own));
-        let alive = higher.iter().chain(lower).filter(|peer| self.is_alive(**peer));
-        alive.take(WITNESSES).filter_map(|peer| self.peer_queue(*peer)).collect()
-    }
+fn witness_queues(local: &LocalNode, peers: &[i32]) -> Vec<Arc<PeerQueue>> {
+    let own = local.node_id();
+    // Each node takes the next ones, so that no node gets all tests.
+    let (lower, higher) = peers.split_at(peers.partition_point(|peer| *peer < own));
+    let alive = higher.iter().chain(lower).filter(|peer| local.is_alive(**peer));
+    alive.take(WITNESSES).filter_map(|peer| local.peer_queue(*peer)).collect()
 }
 
 impl Delivery {

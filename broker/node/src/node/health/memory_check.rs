@@ -1,93 +1,70 @@
 //! Acts when the memory for the state of machines is short.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use highwater_core::controller::Request;
 use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
 use highwater_protocol::records::memory::ReservedMemory;
+use parking_lot::Mutex;
 
 use crate::base::outbox::Outbox;
-use crate::cluster::state_memory::{SegmentUse, StateUse};
+use crate::context::NodeContext;
 use crate::error::ReplicaError;
-use crate::limits::{MISSING_MEMORY_NAMED_MS, OBJECT_ROW_BYTES, STATE_MEMORY_LOG_MS};
-use crate::node::Node;
+use crate::limits::{OBJECT_ROW_BYTES, STATE_MEMORY_LOG_MS};
+use crate::node::local::LocalNode;
 
-/// When the log may next speak of each kind of state.
-pub(crate) type NextMemoryWarnings = [Monotonic; StateKind::ALL.len()];
+/// Reports a shortage of memory for the state of machines.
+#[derive(Default)]
+pub(crate) struct MemoryCheck {
+    /// The earliest time of the next warning about each kind of state.
+    next_warnings: Mutex<[Monotonic; StateKind::ALL.len()]>,
+    /// The names of the partitions that have lately rejected a new producer.
+    at_producer_limit: Mutex<BTreeSet<String>>,
+}
 
-impl Node {
-    /// Tells the node what its process uses. Without that, it counts only the state of its machines.
-    pub fn set_measured_memory(&self, memory: MemoryUse) {
-        self.context.memory.set_measured(memory);
-        self.count_segments();
-    }
-
-    /// Returns what the fullest node of the cluster has left for schemas and the like.
-    pub fn least_free_bytes(&self) -> usize {
-        self.context.memory.free_memory(self.identity.node_id).least_bytes.expect("this node has a report")
-    }
-
-    /// Returns the memory that a kind of state takes on this node.
-    pub fn state_use(&self, kind: StateKind) -> StateUse {
-        self.context.memory.use_of(kind)
-    }
-
-    /// Returns the number of replicas on this node, without that of the controller.
-    pub fn replica_count(&self) -> usize {
-        self.context.memory.replicas()
-    }
-
-    /// Checks that every node has the working memory for a request to the controller, and reserves it for the reply.
-    ///
-    /// The leader checks again, but only after it has received and decoded the request.
-    pub fn reserve_for_controller(&self, request: &Request, now: Monotonic) -> Result<ReservedMemory, ReplicaError> {
-        let bytes = request.working_bytes(&self.image());
-        let reserved = self.context.memory.reserve_for_request(bytes, self.identity.node_id, |_| true, now)?;
-        // The leader makes its own reservation, and this node would need the memory twice.
-        let is_leader = self.controller().serving().is_some();
-        Ok(if is_leader { ReservedMemory::default() } else { reserved })
-    }
-
-    /// Notes that this node has given up a message of another node, for which it lacked this much memory.
-    pub fn note_missing_memory(&self, bytes: usize, now: Monotonic) {
-        self.self_check.lock().missing_memory = Some((bytes as u64, now.after_ms(MISSING_MEMORY_NAMED_MS)));
-    }
-
-    /// Returns the memory that grows with the number of segments on this node.
-    pub fn segment_use(&self) -> SegmentUse {
-        self.context.memory.segment_use()
-    }
-
-    pub(crate) fn count_segments(&self) {
-        self.context.memory.segment_bytes.store(self.store.segment_memory().listed_bytes, Ordering::Relaxed);
-    }
-
-    fn count_objects(&self) {
-        let replicas = self.hosting.all_data();
-        let rows: usize =
-            replicas.iter().filter_map(|replica| replica.manifest()).map(|manifest| manifest.rows().len()).sum();
-        self.context.memory.object_bytes.store(rows * OBJECT_ROW_BYTES, Ordering::Relaxed);
-    }
-
+impl MemoryCheck {
     /// Has idle producers forgotten, and logs what is short. Call it about once a second.
-    pub fn check_memory(&self, now: Monotonic, outbox: &mut dyn Outbox) {
-        self.count_objects();
-        self.log_short_memory(now);
-        if self.context.memory.least_room(StateKind::Producers, |_| true) == MemoryRoom::Enough {
+    pub(crate) fn check(&self, local: &LocalNode, now: Monotonic, outbox: &mut dyn Outbox) {
+        count_objects(local);
+        self.log_short_memory(&local.context, now);
+        if local.context.memory.least_room(StateKind::Producers, |_| true) == MemoryRoom::Enough {
             return;
         }
 
         // A partition without requests would not notice it for minutes.
-        for replica in self.hosting.all_data().into_iter().filter(|replica| replica.serving().is_some()) {
+        for replica in local.replicas.all_data().into_iter().filter(|replica| replica.serving().is_some()) {
             replica.locked_step(outbox, |_, inner, _| inner.machine.expire_soon(now));
         }
     }
 
-    fn log_short_memory(&self, now: Monotonic) {
-        let mut next_warnings = self.next_memory_warnings.lock();
+    /// Finds the partitions that have lately rejected a new producer, and logs each when it begins. Call it about once a second.
+    pub(crate) fn check_producer_limits(&self, local: &LocalNode, now: Monotonic) {
+        let mut at_limit = BTreeSet::new();
+        for replica in local.replicas.all_data() {
+            if replica.serving().is_some() && replica.with_lock(|inner| inner.machine.is_at_producer_limit(now)) {
+                at_limit.insert(replica.key().to_string());
+            }
+        }
+
+        let mut reported = self.at_producer_limit.lock();
+        for partition in at_limit.difference(&reported) {
+            let message = "too many idempotent producers; new ones wait. Reuse producers, or add partitions";
+            local.context.problems.warn(partition, message);
+        }
+        *reported = at_limit;
+    }
+
+    /// Returns the names of the partitions in which new idempotent producers have to wait, as of the last check.
+    pub(crate) fn partitions_at_producer_limit(&self) -> BTreeSet<String> {
+        self.at_producer_limit.lock().clone()
+    }
+
+    fn log_short_memory(&self, context: &NodeContext, now: Monotonic) {
+        let mut next_warnings = self.next_warnings.lock();
         for (kind, next) in StateKind::ALL.into_iter().zip(next_warnings.iter_mut()) {
-            let used = self.state_use(kind);
+            let used = context.memory.use_of(kind);
             if used.room == MemoryRoom::Enough || now < *next {
                 continue;
             }
@@ -100,4 +77,36 @@ impl Node {
             );
         }
     }
+}
+
+/// Tells the node what its process uses. Without that, it counts only the state of its machines.
+pub(crate) fn set_measured_memory(local: &LocalNode, memory: MemoryUse) {
+    local.context.memory.set_measured(memory);
+    count_segments(local);
+}
+
+/// Checks that every node has the working memory for a request to the controller, and reserves it for the reply.
+///
+/// The leader checks again, but only after it has received and decoded the request.
+pub(crate) fn reserve_for_controller(
+    local: &LocalNode,
+    request: &Request,
+    now: Monotonic,
+) -> Result<ReservedMemory, ReplicaError> {
+    let bytes = request.working_bytes(&local.image());
+    let reserved = local.context.memory.reserve_for_request(bytes, local.node_id(), |_| true, now)?;
+    // The leader makes its own reservation, and this node would need the memory twice.
+    let is_leader = local.controller().serving().is_some();
+    Ok(if is_leader { ReservedMemory::default() } else { reserved })
+}
+
+pub(crate) fn count_segments(local: &LocalNode) {
+    local.context.memory.segment_bytes.store(local.store.segment_memory().listed_bytes, Ordering::Relaxed);
+}
+
+fn count_objects(local: &LocalNode) {
+    let replicas = local.replicas.all_data();
+    let rows: usize =
+        replicas.iter().filter_map(|replica| replica.manifest()).map(|manifest| manifest.rows().len()).sum();
+    local.context.memory.object_bytes.store(rows * OBJECT_ROW_BYTES, Ordering::Relaxed);
 }

@@ -3,21 +3,32 @@
 //! A node that is *set aside* hands its leaderships to nodes that are not. This is advice to Raft, and no rule of safety needs it.
 
 use highwater_protocol::ids::Monotonic;
+use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
+use crate::context::NodeContext;
 use crate::limits::{
     BROKEN_LINK_TICKS, FIRST_SET_ASIDE_MS, LEAST_PEER_WINDOW_BYTES, LINK_TEST_BYTES, LONGEST_SET_ASIDE_MS,
-    SLOW_DISK_NAMED_MS, SLOW_LINKS_NAMED_MS,
+    MISSING_MEMORY_NAMED_MS, SLOW_DISK_NAMED_MS, SLOW_LINKS_NAMED_MS,
 };
-use crate::node::Node;
-use crate::node::health::link_check::LinkProgress;
+use crate::node::health::link_check::{self, LinkProgress};
 use crate::node::health::throughput::{FlushAges, PaceMeter};
+use crate::node::local::LocalNode;
+use crate::node::peers::peer_list::PeerList;
+use crate::node::peers::peer_loss;
+use crate::node::space::disk_shares::DiskShares;
 use crate::peer::reports::{NodeReport, Pace};
 
-/// What the check remembers.
+/// Measures the disk and the links of this node, and demotes the node while they are slow or broken.
 #[derive(Default)]
 pub(crate) struct SelfCheck {
+    state: Mutex<Measurements>,
+}
+
+/// What the check remembers between two ticks.
+#[derive(Default)]
+struct Measurements {
     flush_ages: FlushAges,
     flushes: PaceMeter,
     background: PaceMeter,
@@ -30,17 +41,17 @@ pub(crate) struct SelfCheck {
     /// For how long this node has missed a node that others reach.
     cut_ticks: u32,
     /// For how many ticks this node has had no peer with which heartbeats pass in both directions.
-    pub(crate) isolated_ticks: u32,
+    isolated_ticks: u32,
     /// For how long it has heard no node, although they answer its requests.
     deaf_ticks: u32,
     /// The bytes of the last message for which it lacked the memory, and until when it reports that.
-    pub(crate) missing_memory: Option<(u64, Monotonic)>,
+    missing_memory: Option<(u64, Monotonic)>,
     set_aside_until: Monotonic,
     /// How long this node stays demoted once it is healthy again.
     set_aside_ms: u64,
 }
 
-impl SelfCheck {
+impl Measurements {
     /// Demotes this node. Each repeated demotion lasts twice as long, so that leaderships do not keep moving.
     fn set_aside(&mut self, now: Monotonic) {
         let mut is_forgotten = self.set_aside_until.after_ms(LONGEST_SET_ASIDE_MS) <= now;
@@ -58,61 +69,96 @@ impl SelfCheck {
     }
 }
 
-impl Node {
-    /// Whether a node should lead nothing that another one can lead, because its disk or its links are bad, or were so lately.
-    pub fn is_set_aside(&self, node_id: i32) -> bool {
-        self.context.reports.is_set_aside(node_id)
-    }
-
+impl SelfCheck {
     /// Looks after the windows and links, and writes the report of this node. Call it at each tick.
-    pub(crate) fn check_self(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let own = self.identity.node_id;
-        let peers = self.context.peers.nodes();
-        let mut report = NodeReport { is_congested: self.store.above_unsynced_limit(), ..NodeReport::default() };
-        report.unheard = peers.iter().copied().filter(|peer| !self.is_alive(*peer)).collect();
-        self.context
+    pub(crate) fn check(
+        &self,
+        local: &LocalNode,
+        disk_shares: &DiskShares,
+        peer_list: &PeerList,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) {
+        let own = local.node_id();
+        let peers = local.context.peers.nodes();
+        let mut report = NodeReport { is_congested: local.store.above_unsynced_limit(), ..NodeReport::default() };
+        report.unheard = peers.iter().copied().filter(|peer| !local.is_alive(*peer)).collect();
+        local
+            .context
             .reports
             .retain(|node_id| peers.binary_search(&node_id).is_ok() && !report.unheard.contains(&node_id));
-        let links = self.check_links(&peers, outbox);
-        self.judge_pace(&mut report, &links, &peers, clock.now);
+        let links = link_check::check_links(local, &peers, outbox);
+        self.judge_pace(local, &mut report, &links, &peers, clock.now);
         report.stalled = links.stalled;
-        if let Some((bytes, until)) = self.self_check.lock().missing_memory
+        if let Some((bytes, until)) = self.state.lock().missing_memory
             && clock.now < until
         {
             report.missing_memory_bytes = bytes;
         }
-        self.judge(&mut report, &peers, clock.now);
+        self.judge(local, peer_list, &mut report, &peers, clock.now);
 
-        let before = self.context.reports.of(own).unwrap_or_default();
+        let before = local.context.reports.of(own).unwrap_or_default();
         log_changes(&before, &report);
         let has_new_stall = report.stalled.iter().any(|peer| !before.stalled.contains(peer));
-        self.context.reports.set(own, report);
+        local.context.reports.set(own, report);
         if has_new_stall {
             // This wakes the leaders, which may have to step down.
-            self.node_lost(own, clock, outbox);
+            peer_loss::node_lost(local, disk_shares, own, clock, outbox);
         }
     }
 
+    /// Whether this node has exchanged heartbeats with no other one for seconds. They may all be down.
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.state.lock().isolated_ticks >= BROKEN_LINK_TICKS
+    }
+
+    /// Notes that this node has given up a message of another node, for which it lacked this much memory.
+    pub(crate) fn note_missing_memory(&self, bytes: usize, now: Monotonic) {
+        self.state.lock().missing_memory = Some((bytes as u64, now.after_ms(MISSING_MEMORY_NAMED_MS)));
+    }
+
+    /// Panics if the counters of ticks or the length of the demotion contradict each other.
+    pub(crate) fn check_invariants(&self) {
+        let state = self.state.lock();
+        assert!(state.deaf_ticks <= state.isolated_ticks, "this node is send-only for longer than it is isolated");
+        assert_eq!(
+            state.slow_links_bytes > 0,
+            state.slow_links_until > Monotonic(0),
+            "slow links lack their throughput"
+        );
+
+        let was_demoted = state.set_aside_until > Monotonic(0);
+        let lengths = if was_demoted { FIRST_SET_ASIDE_MS..=LONGEST_SET_ASIDE_MS } else { 0..=0 };
+        assert!(lengths.contains(&state.set_aside_ms), "a demotion lasts {} ms", state.set_aside_ms);
+    }
+
     /// Adds to a report how the flushes and the deliveries of this node keep up, and whether that makes it slow.
-    fn judge_pace(&self, report: &mut NodeReport, links: &LinkProgress, peers: &[i32], now: Monotonic) {
+    fn judge_pace(
+        &self,
+        local: &LocalNode,
+        report: &mut NodeReport,
+        links: &LinkProgress,
+        peers: &[i32],
+        now: Monotonic,
+    ) {
         let nodes = peers.len() + 1;
-        let check = &mut *self.self_check.lock();
-        let appended_bytes = self.appended_bytes();
-        let unflushed_bytes = self.unflushed_bytes() as u64;
+        let check = &mut *self.state.lock();
+        let appended_bytes = local.context.flush.appended_bytes();
+        let unflushed_bytes = local.context.flush.bytes() as u64;
         let (flushed_bytes, waited_ticks) = check.flush_ages.tick(appended_bytes, unflushed_bytes);
-        let flushes = check.flushes.tick(flushed_bytes, waited_ticks.max(self.missed_ticks()));
+        let flushes = check.flushes.tick(flushed_bytes, waited_ticks.max(local.context.deadlines.missed_ticks()));
         // With more logs or more background work, entries would wait this long here too.
-        let flush_ms = self.store.journal_queue().estimate().flush_time().as_millis() as u64;
+        let flush_ms = local.store.journal_queue().estimate().flush_time().as_millis() as u64;
         report.flushes = Pace { wait_ms: flushes.wait_ms.max(flush_ms), ..flushes };
 
-        let background_bytes = self.store.journal_queue().done_bytes();
+        let background_bytes = local.store.journal_queue().done_bytes();
         let background = check.background.tick(background_bytes - check.background_bytes, 0);
         check.background_bytes = background_bytes;
 
         // A running flush may be nearly done, and background work may be what keeps the disk busy.
         let at_best = Pace { bytes: flushes.bytes.max(unflushed_bytes).max(background.bytes), ..flushes };
         // No disk is busy with as little as the least window.
-        if self.is_slow(at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
+        if is_slow(local, at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }
 
@@ -120,13 +166,13 @@ impl Node {
         // A node that has handed over sends no entries, so only tests can show whether its links are still slow.
         let was_slow = now < check.slow_links_until;
         if was_slow {
-            self.test_links(peers, check.slow_links_bytes);
+            link_check::test_links(local, peers, check.slow_links_bytes);
         }
         // Links that deliver less than a test may be stalled, which has another cure.
         let is_delivering =
             (links.has_entries_in_flight || was_slow) && report.deliveries.bytes >= LINK_TEST_BYTES as u64;
         report.asks_for_tests = is_delivering && report.deliveries.is_behind();
-        if is_delivering && self.is_slow(report.deliveries, |other| other.deliveries, 0, nodes) {
+        if is_delivering && is_slow(local, report.deliveries, |other| other.deliveries, 0, nodes) {
             check.slow_links_until = now.after_ms(SLOW_LINKS_NAMED_MS);
             if !was_slow {
                 check.slow_links_bytes = 0;
@@ -139,9 +185,9 @@ impl Node {
     }
 
     /// Adds to a report which links are broken, and whether this node is set aside.
-    fn judge(&self, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
-        let mut check = self.self_check.lock();
-        let cut_from = self.cut_from(peers);
+    fn judge(&self, local: &LocalNode, peer_list: &PeerList, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
+        let mut check = self.state.lock();
+        let cut_from = broken_peers(local, peers);
         check.cut_ticks = if cut_from.is_empty() { 0 } else { check.cut_ticks.saturating_add(1) };
         // Several stalled links show this end to be at fault, without the tests of the others.
         let stalled_links = cut_from.iter().filter(|peer| report.stalled.contains(peer)).count();
@@ -149,58 +195,58 @@ impl Node {
             report.cut_from = cut_from;
         }
 
-        let is_isolated = self.exchanges_no_heartbeats(peers, &report.unheard);
+        let is_isolated = exchanges_no_heartbeats(local, peers, &report.unheard);
         check.isolated_ticks = if is_isolated { check.isolated_ticks.saturating_add(1) } else { 0 };
 
         // After a cut, the requests of this node may work some seconds before the others have connected again.
-        let seems_deaf = is_isolated && report.unheard.len() == peers.len() && self.others_have_controller(now);
+        let seems_deaf = is_isolated && report.unheard.len() == peers.len() && peer_list.others_have_controller(now);
         check.deaf_ticks = if seems_deaf { check.deaf_ticks.saturating_add(1) } else { 0 };
         report.is_deaf = check.deaf_ticks >= BROKEN_LINK_TICKS;
         if planted!(DeafNodeServes) {
             report.is_deaf = false;
         }
 
-        if report.is_slow() || self.has_worst_links(&report.cut_from) {
+        if report.is_slow() || has_worst_links(&local.context, &report.cut_from) {
             check.set_aside(now);
         }
         report.is_set_aside = now < check.set_aside_until;
     }
+}
 
-    /// Fewer than half of the nodes can be slow.
-    fn is_slow(&self, pace: Pace, pace_of: fn(&NodeReport) -> Pace, spare_bytes: u64, nodes: usize) -> bool {
-        if planted!(SlowDiskLeads) {
-            return false;
-        }
-        let table = self.context.reports.table();
-        let others = table.0.iter().filter(|(node_id, _)| **node_id != self.identity.node_id).map(|(_, report)| report);
-        let slow_nodes = 1 + others.clone().filter(|report| report.is_slow()).count();
-        slow_nodes * 2 < nodes && pace.is_slow_among(others.map(pace_of), spare_bytes)
+/// Fewer than half of the nodes can be slow.
+fn is_slow(local: &LocalNode, pace: Pace, pace_of: fn(&NodeReport) -> Pace, spare_bytes: u64, nodes: usize) -> bool {
+    if planted!(SlowDiskLeads) {
+        return false;
     }
+    let table = local.context.reports.table();
+    let others = table.0.iter().filter(|(node_id, _)| **node_id != local.node_id()).map(|(_, report)| report);
+    let slow_nodes = 1 + others.clone().filter(|report| report.is_slow()).count();
+    slow_nodes * 2 < nodes && pace.is_slow_among(others.map(pace_of), spare_bytes)
+}
 
-    /// The nodes with which this one has no working link, although another node has one.
-    fn cut_from(&self, peers: &[i32]) -> Vec<i32> {
-        let image = self.image();
-        let table = self.context.reports.table();
-        // The others may not know a node that has never registered, and so not miss it.
-        let registered = peers.iter().copied().filter(|peer| image.brokers.contains_key(peer));
-        registered.filter(|peer| table.is_broken(self.identity.node_id, *peer) && table.is_connected(*peer)).collect()
-    }
+/// The nodes with which this one has no working link, although another node has one.
+fn broken_peers(local: &LocalNode, peers: &[i32]) -> Vec<i32> {
+    let image = local.image();
+    let table = local.context.reports.table();
+    // The others may not know a node that has never registered, and so not miss it.
+    let registered = peers.iter().copied().filter(|peer| image.brokers.contains_key(peer));
+    registered.filter(|peer| table.is_broken(local.node_id(), *peer) && table.is_connected(*peer)).collect()
+}
 
-    /// Both ends of a single broken link step aside, so that the leaders reach all nodes. If one end has more broken links than
-    /// the other, only that one does.
-    fn has_worst_links(&self, cut_from: &[i32]) -> bool {
-        if planted!(CutLinkIgnored) {
-            return false;
-        }
-        let table = self.context.reports.table();
-        cut_from.iter().any(|peer| table.broken_links(*peer) <= cut_from.len())
+/// Both ends of a single broken link step aside, so that the leaders reach all nodes. If one end has more broken links than
+/// the other, only that one does.
+fn has_worst_links(context: &NodeContext, cut_from: &[i32]) -> bool {
+    if planted!(CutLinkIgnored) {
+        return false;
     }
+    let table = context.reports.table();
+    cut_from.iter().any(|peer| table.broken_links(*peer) <= cut_from.len())
+}
 
-    fn exchanges_no_heartbeats(&self, peers: &[i32], unheard: &[i32]) -> bool {
-        let table = self.context.reports.table();
-        let deaf_to_this = table.0.values().filter(|report| report.unheard.contains(&self.identity.node_id)).count();
-        !peers.is_empty() && unheard.len() + deaf_to_this >= peers.len()
-    }
+fn exchanges_no_heartbeats(local: &LocalNode, peers: &[i32], unheard: &[i32]) -> bool {
+    let table = local.context.reports.table();
+    let deaf_to_this = table.0.values().filter(|report| report.unheard.contains(&local.node_id())).count();
+    !peers.is_empty() && unheard.len() + deaf_to_this >= peers.len()
 }
 
 fn log_changes(before: &NodeReport, report: &NodeReport) {

@@ -9,9 +9,9 @@ use crate::limits::{SILENCE_MS, SLOWEST_HEARTBEAT_MS};
 
 /// When each has last said so.
 #[derive(Default)]
-pub(crate) struct DeafNodes(Mutex<BTreeMap<i32, Monotonic>>);
+pub(crate) struct SendOnlyNodes(Mutex<BTreeMap<i32, Monotonic>>);
 
-impl DeafNodes {
+impl SendOnlyNodes {
     pub(crate) fn set(&self, node_id: i32, is_deaf: bool, now: Monotonic) {
         let mut nodes = self.0.lock();
         if is_deaf {
@@ -27,5 +27,10 @@ impl DeafNodes {
 
     pub(crate) fn all(&self) -> Vec<i32> {
         self.0.lock().keys().copied().collect()
+    }
+
+    /// Panics if this node is listed. Its own state is in its report.
+    pub(crate) fn check_invariants(&self, own_id: i32) {
+        assert!(!self.0.lock().contains_key(&own_id), "this node has received its own heartbeat");
     }
 }

@@ -10,7 +10,7 @@ use highwater_core::controller::image::Image;
 use parking_lot::Mutex;
 
 use crate::limits::BLOCKED_HANDOVER_CHECKS;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 
 /// The nodes whose disks are stuck.
 #[derive(Default)]
@@ -40,45 +40,30 @@ impl StuckDisks {
         self.has_any.store(!nodes.is_empty(), Ordering::Relaxed);
     }
 
-    fn insert(&self, node_id: i32, treatment: Treatment) {
-        let mut nodes = self.nodes.lock();
-        nodes.insert(node_id, treatment);
-        self.has_any.store(true, Ordering::Relaxed);
-    }
-
-    fn treatment(&self, node_id: i32) -> Option<Treatment> {
-        if !self.has_any.load(Ordering::Relaxed) {
-            return None;
-        }
-        self.nodes.lock().get(&node_id).copied()
-    }
-}
-
-impl Node {
     /// Notes whether a disk of a node is stuck. The process calls this for its own node. It takes no replica's lock.
-    pub fn set_disk_stuck(&self, node_id: i32, is_stuck: bool) {
+    pub(crate) fn set(&self, local: &LocalNode, node_id: i32, is_stuck: bool) {
         if planted!(StuckDiskIgnored) {
             return;
         }
         if !is_stuck {
-            return self.stuck_disks.remove(node_id);
+            return self.remove(node_id);
         }
-        let treatment = if self.has_majority_without(node_id) { Treatment::Ignored } else { Treatment::Awaited };
-        self.stuck_disks.insert(node_id, treatment);
+        let treatment = if self.has_majority_without(local, node_id) { Treatment::Ignored } else { Treatment::Awaited };
+        self.insert(node_id, treatment);
     }
 
     /// Whether this node has to give up its leaderships for a slow disk, and a write keeps it from that. The disk then counts
     /// as stuck.
-    pub fn is_handover_blocked(&self) -> bool {
-        self.stuck_disks.blocked_checks.load(Ordering::Relaxed) >= BLOCKED_HANDOVER_CHECKS
+    pub(crate) fn is_handover_blocked(&self) -> bool {
+        self.blocked_checks.load(Ordering::Relaxed) >= BLOCKED_HANDOVER_CHECKS
     }
 
     /// Updates [`Self::is_handover_blocked`].
-    pub(crate) fn check_handover(&self, image: &Image) {
-        let checks = &self.stuck_disks.blocked_checks;
-        let has_slow_disk = self.context.reports.of(self.identity.node_id).is_some_and(|report| report.has_slow_disk);
+    pub(crate) fn check_handover(&self, local: &LocalNode, image: &Image) {
+        let checks = &self.blocked_checks;
+        let has_slow_disk = local.context.reports.of(local.node_id()).is_some_and(|report| report.has_slow_disk);
         let has_blocked_leader = || {
-            self.led_partitions(image).any(|(led, partition)| partition.replicas.len() > 2 && led.is_still_blocked())
+            local.led_partitions(image).any(|(led, partition)| partition.replicas.len() > 2 && led.is_still_blocked())
         };
         if !(has_slow_disk && has_blocked_leader()) {
             return checks.store(0, Ordering::Relaxed);
@@ -91,23 +76,42 @@ impl Node {
     }
 
     /// Whether a node has last said that its disk does not respond.
-    pub fn has_stuck_disk(&self, node_id: i32) -> bool {
-        self.stuck_disks.treatment(node_id).is_some()
+    pub(crate) fn contains(&self, node_id: i32) -> bool {
+        self.treatment(node_id).is_some()
     }
 
     /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
-    pub fn is_deposed(&self) -> bool {
-        let own = self.identity.node_id;
-        self.stuck_disks.ignores(own) || self.context.reports.of(own).is_some_and(|report| report.is_deaf)
+    pub(crate) fn is_deposed(&self, local: &LocalNode) -> bool {
+        let own = local.node_id();
+        self.ignores(own) || local.context.reports.of(own).is_some_and(|report| report.is_deaf)
+    }
+
+    /// Panics if the lock-free flag differs from the list of nodes.
+    pub(crate) fn check_invariants(&self) {
+        let nodes = self.nodes.lock();
+        assert_eq!(self.has_any.load(Ordering::Relaxed), !nodes.is_empty(), "the flag for stuck disks is stale");
+    }
+
+    fn insert(&self, node_id: i32, treatment: Treatment) {
+        let mut nodes = self.nodes.lock();
+        nodes.insert(node_id, treatment);
+        self.has_any.store(true, Ordering::Relaxed);
+    }
+
+    fn treatment(&self, node_id: i32) -> Option<Treatment> {
+        if !self.has_any.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.nodes.lock().get(&node_id).copied()
     }
 
     /// Whether the other nodes that work are most voters of the controller.
-    fn has_majority_without(&self, node_id: i32) -> bool {
-        let voters = self.image().controller_voters();
+    fn has_majority_without(&self, local: &LocalNode, node_id: i32) -> bool {
+        let voters = local.image().controller_voters();
         let others = voters.iter().copied().filter(|voter| *voter != node_id);
         // A stuck node may hear nobody, because the threads of its sockets wait, too.
-        let may_be_deaf = node_id == self.identity.node_id;
-        let working = others.filter(|voter| (may_be_deaf || self.is_alive(*voter)) && !self.has_stuck_disk(*voter));
+        let may_be_deaf = node_id == local.node_id();
+        let working = others.filter(|voter| (may_be_deaf || local.is_alive(*voter)) && !self.contains(*voter));
         working.count() * 2 > voters.len()
     }
 }

@@ -14,7 +14,7 @@ use highwater_core::controller::image::Image;
 use highwater_protocol::ids::{Monotonic, PartitionId};
 
 use crate::base::ids::node_of;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 
 /// The new replicas of an image, each with its node.
 #[derive(Default)]
@@ -23,54 +23,51 @@ pub(crate) struct NewReplicas {
     replicas: Vec<(PartitionId, i32)>,
 }
 
-impl Node {
-    /// Gives the throttle the rates that are in force.
-    pub(crate) fn refill_throttle(&self, image: &Arc<Image>, new: &mut NewReplicas, now: Monotonic) {
-        let mut rates = BTreeMap::new();
-        for node_id in self.context.peers.nodes() {
-            let changed = rate(image, node_id, &Settings::new(), FOLLOWER_REPLICATION_THROTTLED_RATE);
-            if let Some(rate) = changed.or_else(|| self.context.heartbeats.follower_rate(node_id)) {
-                rates.insert(Some(node_id), rate);
+/// Gives the throttle the rates that are in force.
+pub(super) fn refill_throttle(local: &LocalNode, image: &Arc<Image>, new: &mut NewReplicas, now: Monotonic) {
+    let mut rates = BTreeMap::new();
+    for node_id in local.context.peers.nodes() {
+        let changed = rate(image, node_id, &Settings::new(), FOLLOWER_REPLICATION_THROTTLED_RATE);
+        if let Some(rate) = changed.or_else(|| local.context.heartbeats.follower_rate(node_id)) {
+            rates.insert(Some(node_id), rate);
+        }
+    }
+    if !rates.is_empty() {
+        for (node_id, senders) in senders_by_node(local, image, new) {
+            rates.entry(Some(node_id)).and_modify(|rate| *rate /= senders.len() as u64);
+        }
+    }
+    if let Some(rate) = rate(image, local.node_id(), local.static_config(), LEADER_REPLICATION_THROTTLED_RATE) {
+        rates.insert(None, rate);
+    }
+    local.context.throttle.refill(rates, now);
+}
+
+/// Returns the rate for receiving that this process was started with. Other nodes learn it from heartbeats.
+pub(crate) fn fixed_follower_rate(local: &LocalNode) -> Option<u64> {
+    u64::try_from(FOLLOWER_REPLICATION_THROTTLED_RATE.get(&**local.static_config())?).ok()
+}
+
+/// Returns the leaders that copy to each node.
+fn senders_by_node(local: &LocalNode, image: &Arc<Image>, new: &mut NewReplicas) -> BTreeMap<i32, BTreeSet<i32>> {
+    if !Arc::ptr_eq(&new.image, image) {
+        *new = NewReplicas { image: Arc::clone(image), replicas: Vec::new() };
+        for topic in image.changing_topics() {
+            for partition in &topic.partitions {
+                let nodes = partition.joining.iter().map(|raft_id| node_of(*raft_id));
+                new.replicas.extend(nodes.map(|node_id| ((topic.id, partition.index), node_id)));
             }
         }
-        if !rates.is_empty() {
-            for (node_id, senders) in self.senders(image, new) {
-                rates.entry(Some(node_id)).and_modify(|rate| *rate /= senders.len() as u64);
-            }
-        }
-        if let Some(rate) = rate(image, self.identity.node_id, self.static_config(), LEADER_REPLICATION_THROTTLED_RATE)
+    }
+    let mut senders: BTreeMap<i32, BTreeSet<i32>> = BTreeMap::new();
+    for &((topic_id, partition), node_id) in &new.replicas {
+        if let Some(leader) = local.leader(topic_id, partition)
+            && leader.node_id != node_id
         {
-            rates.insert(None, rate);
+            senders.entry(node_id).or_default().insert(leader.node_id);
         }
-        self.context.throttle.refill(rates, now);
     }
-
-    /// Returns the rate for receiving that this process was started with. Other nodes learn it from heartbeats.
-    pub(crate) fn fixed_follower_rate(&self) -> Option<u64> {
-        u64::try_from(FOLLOWER_REPLICATION_THROTTLED_RATE.get(&**self.static_config())?).ok()
-    }
-
-    /// Returns the leaders that copy to each node.
-    fn senders(&self, image: &Arc<Image>, new: &mut NewReplicas) -> BTreeMap<i32, BTreeSet<i32>> {
-        if !Arc::ptr_eq(&new.image, image) {
-            *new = NewReplicas { image: Arc::clone(image), replicas: Vec::new() };
-            for topic in image.changing_topics() {
-                for partition in &topic.partitions {
-                    let nodes = partition.joining.iter().map(|raft_id| node_of(*raft_id));
-                    new.replicas.extend(nodes.map(|node_id| ((topic.id, partition.index), node_id)));
-                }
-            }
-        }
-        let mut senders: BTreeMap<i32, BTreeSet<i32>> = BTreeMap::new();
-        for &((topic_id, partition), node_id) in &new.replicas {
-            if let Some(leader) = self.leader(topic_id, partition)
-                && leader.node_id != node_id
-            {
-                senders.entry(node_id).or_default().insert(leader.node_id);
-            }
-        }
-        senders
-    }
+    senders
 }
 
 /// Returns the value of a rate on a node, if it is set.

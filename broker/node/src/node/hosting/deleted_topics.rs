@@ -8,7 +8,7 @@ use highwater_core::controller::image::Image;
 use parking_lot::Mutex;
 
 use crate::limits::DELETED_NAMES;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 
 /// The topics that were deleted since the node started, and not created again.
 #[derive(Default)]
@@ -40,12 +40,19 @@ impl DeletedTopics {
             }
         }
     }
-}
 
-impl Node {
     /// Whether a topic of this name was deleted.
-    pub fn was_deleted(&self, topic: &str) -> bool {
-        self.deleted_topics.update(&self.image());
-        self.deleted_topics.0.lock().names.contains(topic)
+    pub(crate) fn contains(&self, local: &LocalNode, topic: &str) -> bool {
+        self.update(&local.image());
+        self.0.lock().names.contains(topic)
+    }
+
+    /// Panics if a topic of the last image counts as deleted, or too many names are kept.
+    pub(crate) fn check_invariants(&self) {
+        let state = self.0.lock();
+        assert!(state.names.len() <= DELETED_NAMES, "too many names of deleted topics are kept");
+        for name in &state.names {
+            assert!(state.image.topic(name).is_none(), "topic {name} exists and counts as deleted");
+        }
     }
 }

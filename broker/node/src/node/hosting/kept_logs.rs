@@ -9,18 +9,16 @@ use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::LogId;
 use highwater_storage::store::OpenedLog;
 
-use crate::node::Node;
+use crate::node::local::LocalNode;
 use crate::replica::Replica;
 
-impl Node {
-    /// Deletes a log, and keeps its files in a folder whose name begins with `label`. If they cannot be kept, the log stays.
-    pub(crate) fn set_log_aside(&self, log: LogId, label: &str) -> Result<(), StorageError> {
-        if let Some(folder) = self.store.keep_files(log, label)? {
-            let message = "kept the files of a log that the cluster continues without. `highwater inspect FOLDER --records` prints its records; delete the folder when you no longer need them";
-            self.context.problems.warn(folder.display().to_string(), message);
-        }
-        self.store.delete_log(log)
+/// Deletes a log, and keeps its files in a folder whose name begins with `label`. If they cannot be kept, the log stays.
+pub(super) fn archive_log(local: &LocalNode, log: LogId, label: &str) -> Result<(), StorageError> {
+    if let Some(folder) = local.store.keep_files(log, label)? {
+        let message = "kept the files of a log that the cluster continues without. `highwater inspect FOLDER --records` prints its records; delete the folder when you no longer need them";
+        local.context.problems.warn(folder.display().to_string(), message);
     }
+    local.store.delete_log(log)
 }
 
 /// Whether a log has had records. Nobody knows that of a damaged one.

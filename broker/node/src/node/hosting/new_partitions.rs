@@ -10,8 +10,9 @@ use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use crate::cluster::leaders::Leaders;
 use crate::limits::FIRST_ELECTION_MS;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 
 #[derive(Default)]
 pub(crate) struct NewPartitions(Mutex<Additions>);
@@ -46,9 +47,9 @@ impl Addition {
         })
     }
 
-    fn lacks_leader(&mut self, node: &Node) -> bool {
+    fn lacks_leader(&mut self, leaders: &Leaders) -> bool {
         let has_had_none = |partition: &i32| {
-            node.leader(self.topic, *partition).is_none() && node.former_leader_epoch(self.topic, *partition).is_none()
+            leaders.of(self.topic, *partition).is_none() && leaders.former_epoch((self.topic, *partition)).is_none()
         };
         let Some(partition) = self.unchecked.clone().find(has_had_none) else { return false };
         self.unchecked.start = partition;
@@ -56,25 +57,36 @@ impl Addition {
     }
 }
 
-impl Node {
+impl NewPartitions {
     /// Returns the first partition that metadata still omits, for each topic that has one. It covers all images that were
     /// taken before the call. A partition that has been listed stays so.
-    pub fn unlisted_partitions(&self, now: Monotonic) -> BTreeMap<Uuid, i32> {
-        let mut additions = self.new_partitions.0.lock();
-        let image = self.image();
+    pub(crate) fn unlisted(&self, local: &LocalNode, now: Monotonic) -> BTreeMap<Uuid, i32> {
+        let mut additions = self.0.lock();
+        let image = local.image();
         let before = std::mem::replace(&mut additions.image, Arc::clone(&image));
 
         // The topics that a node finds when it starts or joins are not new.
-        if !Arc::ptr_eq(&before, &image) && before.brokers.contains_key(&self.identity.node_id) {
+        if !Arc::ptr_eq(&before, &image) && before.brokers.contains_key(&local.node_id()) {
             let changed = image.topics_changed_since(&before).into_iter().filter_map(|(_, topic)| topic);
             additions.waiting.extend(changed.filter_map(|topic| Addition::of(topic, &before, now)));
         }
-        additions.waiting.retain_mut(|addition| now < addition.deadline && addition.lacks_leader(self));
+        additions
+            .waiting
+            .retain_mut(|addition| now < addition.deadline && addition.lacks_leader(&local.context.leaders));
 
         let mut unlisted = BTreeMap::new();
         for addition in &additions.waiting {
             unlisted.entry(addition.topic).or_insert(addition.first_partition);
         }
         unlisted
+    }
+
+    /// Panics if the additions are not in the order of their age, or one has nothing left to check.
+    pub(crate) fn check_invariants(&self) {
+        let additions = self.0.lock();
+        assert!(additions.waiting.is_sorted_by_key(|addition| addition.deadline), "additions are out of order");
+        for Addition { first_partition, unchecked, .. } in &additions.waiting {
+            assert!(*first_partition <= unchecked.start && !unchecked.is_empty(), "an addition waits for no partition");
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
+use highwater_core::controller::ControllerMachine;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::{Image, Partition as Assigned, SoleVoter, Topic};
 use highwater_core::data::DataMachine;
@@ -14,23 +15,27 @@ use highwater_protocol::ids::{Index, Monotonic, Offset};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{HardState, LogId};
 use highwater_storage::log::Log;
-use highwater_storage::store::OpenedLog;
+use highwater_storage::store::{OpenedLog, Store};
+use parking_lot::Mutex;
+use uuid::Uuid;
 
-use super::{HostedMachine, Hosting};
 use crate::base::clock::Clock;
-use crate::base::ids::{ReplicaKey, log_name};
+use crate::base::ids::{CONTROLLER, ReplicaKey, controller_log_name, log_name};
 use crate::base::outbox::Outbox;
 use crate::cluster::events::log_topic_changes;
+use crate::cluster::identity::Identity;
 use crate::cluster::node_events::log_node_changes;
-use crate::error::{NodeError, ReplicaError};
+use crate::context::NodeContext;
+use crate::error::{COPY_CONTROLLER_LOG, NodeError, ReplicaError};
 use crate::limits::REPLICA_RETRY_MS;
-use crate::node::Node;
 use crate::node::hosting::changed_topics::ChangedTopics;
-use crate::node::hosting::kept_logs::{has_records, was_left_out_with_records, was_replaced_with_records};
-use crate::replica::open::{Environment, StartState, build_replica, catch_panic, first_snapshot_at, new_log};
-use crate::replica::page_cache_loss;
-use crate::replica::raft_step::RaftReplica;
-use crate::replica::{PageCache, Replica};
+use crate::node::hosting::kept_logs::{self, has_records, was_left_out_with_records, was_replaced_with_records};
+use crate::node::local::LocalNode;
+use crate::node::replicas::HostedMachine;
+use crate::replica::open::{
+    Environment, StartState, build_replica, catch_panic, first_snapshot, first_snapshot_at, new_log,
+};
+use crate::replica::{PageCache, Replica, page_cache_loss};
 
 /// The logs that a start found in the store.
 pub(crate) struct RecoveredLogs {
@@ -42,19 +47,19 @@ pub(crate) struct RecoveredLogs {
     pub(crate) has_rejoined: bool,
 }
 
-pub(super) struct Reconciliation {
+/// Makes the replicas of this node match the newest image.
+pub(crate) struct Reconciler {
+    /// The lock lets only one reconciliation run at a time.
+    state: Mutex<Reconciliation>,
+}
+
+struct Reconciliation {
     /// The image that was last applied.
-    pub(super) image: Option<Arc<Image>>,
+    image: Option<Arc<Image>>,
     /// Recovered logs that no image has named yet.
     found: RecoveredLogs,
     /// Replicas that could not be created, for example because the disk is full.
     missing: MissingReplicas,
-}
-
-impl Reconciliation {
-    pub(super) fn new(found: RecoveredLogs) -> Self {
-        Self { image: None, found, missing: MissingReplicas::default() }
-    }
 }
 
 #[derive(Default)]
@@ -84,14 +89,27 @@ impl MissingReplicas {
     }
 }
 
-impl Hosting {
+impl Reconciler {
+    /// Creates a reconciler that gives the recovered logs to the replicas of the first image.
+    pub(crate) fn new(found: RecoveredLogs) -> Self {
+        Self { state: Mutex::new(Reconciliation { image: None, found, missing: MissingReplicas::default() }) }
+    }
+
     /// Creates and removes replicas as the newest image says. An image from before this start is not applied. It may
     /// lack new partitions, or name a replica that was replaced since: the log would be used for the old replica, and
     /// the new one would start empty, under a Raft id that has already voted.
-    pub(crate) fn reconcile(&self, node: &Node, clock: Clock, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
-        let mut reconciled = self.reconciled.lock();
-        let Some(image) = self.controller.committed() else { return Ok(()) };
-        let mut is_of_this_start = node.is_registered_in(&image);
+    ///
+    /// `prepare` is called with an image that will be applied, before any replica changes.
+    pub(crate) fn reconcile(
+        &self,
+        local: &LocalNode,
+        prepare: impl FnOnce(&Arc<Image>, &mut dyn Outbox),
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> Result<(), NodeError> {
+        let mut reconciled = self.state.lock();
+        let Some(image) = local.controller().committed() else { return Ok(()) };
+        let mut is_of_this_start = local.is_registered_in(&image);
         if planted!(GoneMadeAnew) {
             is_of_this_start = true;
         }
@@ -105,7 +123,7 @@ impl Hosting {
             return Ok(());
         }
 
-        let mut may_serve = node.context.progress.begin_serving();
+        let mut may_serve = local.context.progress.begin_serving();
         if planted!(GoneMadeAnew) {
             may_serve = true;
         }
@@ -113,31 +131,29 @@ impl Hosting {
             return Ok(());
         }
 
-        node.update_peers(clock.now, outbox);
-        node.deleted_topics.update(&image);
-        // This notes when partitions were created, even if no client asks.
-        node.unlisted_partitions(clock.now);
+        prepare(&image, outbox);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
         // Missing replicas belong to topics that may not have changed.
         let known = if missing.count == 0 { before.as_deref() } else { None };
-        let changed = ChangedTopics::since(known, &image, node.identity.node_id);
+        let changed = ChangedTopics::since(known, &image, local.node_id());
 
         // Removal comes first, because a new replica may take over the log of one that has withdrawn.
         let mut removed = Ok(());
         if changed.removes {
-            removed = self.remove_absent::<DataMachine>(node, &image, &changed, found, outbox);
-            removed = removed.and(self.remove_absent::<GroupMachine>(node, &image, &changed, found, outbox));
-            removed = removed.and(self.remove_absent::<TxnMachine>(node, &image, &changed, found, outbox));
+            removed = remove_absent::<DataMachine>(local, &image, &changed, found, outbox);
+            removed = removed.and(remove_absent::<GroupMachine>(local, &image, &changed, found, outbox));
+            removed = removed.and(remove_absent::<TxnMachine>(local, &image, &changed, found, outbox));
         }
-        let new = self.update_replicas(node, &image, &changed.topics, clock, outbox);
-        let failed = self.create_replicas(node, new, before.is_none(), found, clock, outbox);
+        let new = update_replicas(local, &image, &changed.topics, clock, outbox);
+        let failed = create_replicas(local, new, before.is_none(), found, clock, outbox);
         missing.update(&failed, clock.now);
 
         if changed.removes {
-            forget_leaders_of_deleted(node, &changed, before.as_deref(), &image);
+            forget_leaders_of_deleted(local, &changed, before.as_deref(), &image);
         }
         if planted!(LeaderForgotten) {
-            node.context
+            local
+                .context
                 .leaders
                 .retain(|topic, partition| topic.is_nil() || image.partition(topic, partition).is_some());
         }
@@ -147,239 +163,263 @@ impl Hosting {
         }
 
         // By now, the replicas of this image have taken their logs.
-        let orphaned = self.remove_orphans(node, found);
+        let orphaned = remove_orphans(local, found);
         *before = Some(Arc::clone(&image));
         removed.and(orphaned)
     }
 
     /// Whether an image of this start has been applied.
     pub(crate) fn has_reconciled(&self) -> bool {
-        self.reconciled.lock().image.is_some()
+        self.state.lock().image.is_some()
     }
 
-    /// Deletes logs that belong to no topic.
-    fn remove_orphans(&self, node: &Node, found: &mut RecoveredLogs) -> Result<(), NodeError> {
-        let mut orphaned = Ok(());
-        let orphans = std::mem::take(&mut found.logs);
-        if let Some((first, _)) = orphans.first_key_value() {
-            tracing::info!(count = orphans.len(), first, "deleting the logs of deleted topics");
-        }
-        for (name, orphan) in orphans {
-            let id = orphan.log.id();
-            let is_kept = found.has_rejoined && has_records(&orphan);
-            let removed = if is_kept { node.set_log_aside(id, &name) } else { node.store.delete_log(id) };
-            orphaned = orphaned.and(removed);
-        }
-
-        if !found.lost.is_empty() && self.partitions().into_iter().all(|partition| partition.state().offline.is_none())
-        {
-            // Every partition here has its log, so the missing logs belong to deleted topics.
-            node.store.forget(&std::mem::take(&mut found.lost))?;
-        }
-        Ok(orphaned?)
+    /// Calls `act` with the image that was applied last. No other image is applied until it returns.
+    pub(super) fn with_applied_image<T>(&self, act: impl FnOnce(Option<&Image>) -> T) -> T {
+        act(self.state.lock().image.as_deref())
     }
 
-    /// Updates the replicas of these topics. Returns the assignments that have no replica yet.
-    fn update_replicas<'a>(
-        &self,
-        node: &'a Node,
-        image: &Arc<Image>,
-        topics: &[&'a Arc<Topic>],
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Vec<Assignment<'a>> {
-        let node_id = node.identity.node_id;
-        let cluster = Arc::new(Cluster::new(Arc::clone(image), node_id, &node.options.static_config));
-        // Only coordinators use the cluster's state. Other replicas would keep an old image in memory.
-        let none: Arc<Cluster> = Arc::default();
-        let mut new = Vec::new();
-        for topic in topics {
-            let config = Arc::new(image.topic_config(&topic.name, node_id, &node.options.static_config));
-            let coordinates = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&&*topic.name);
-            let cluster = Arc::clone(if coordinates { &cluster } else { &none });
-            let environment = Environment { config, cluster };
-            for partition in &topic.partitions {
-                let Some(raft_id) = partition.raft_id_on(node_id) else { continue };
-                let key = ReplicaKey { topic: topic.name.clone(), topic_id: topic.id, partition: partition.index };
-                let beginning = image.bucket.beginning(topic.id, partition.index);
-                let environment = environment.clone();
-                let assignment = Assignment { node, key, raft_id, partition, beginning, environment };
-                let left = match &*topic.name {
-                    OFFSETS_TOPIC => self.update_replica::<GroupMachine>(assignment, clock, outbox),
-                    TRANSACTIONS_TOPIC => self.update_replica::<TxnMachine>(assignment, clock, outbox),
-                    _ => self.update_replica::<DataMachine>(assignment, clock, outbox),
-                };
-                new.extend(left);
+    /// Panics if the applied image and the recovered logs contradict each other.
+    pub(crate) fn check_invariants(&self) {
+        let Reconciliation { image, found, missing } = &*self.state.lock();
+        match image {
+            Some(image) => {
+                assert!(image.has_base_level(), "replicas run below the base level");
+                assert!(found.logs.is_empty(), "a recovered log has neither a replica nor was it removed");
             }
+            None => assert_eq!(missing.count, 0, "replicas are missing before the first image"),
         }
-        new
     }
+}
 
-    /// Creates replicas. Returns those that could not be created.
-    fn create_replicas(
-        &self,
-        node: &Node,
-        new: Vec<Assignment<'_>>,
-        is_first: bool,
-        found: &mut RecoveredLogs,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Vec<(ReplicaKey, NodeError)> {
-        for assignment in &new {
-            if let Err(error) = remove_superseded_log(assignment, found) {
-                tracing::error!(replica = %assignment.key, %error, "failed to delete a log that was replaced when its partition was recovered");
-            }
-        }
-        let mut created = create_missing_logs(node, &new, found, is_first);
-        let mut failed = Vec::new();
-        for assignment in new {
-            let key = assignment.key.clone();
-            let hosted = take_log(&assignment, found, &mut created).and_then(|log| match &*key.topic {
-                OFFSETS_TOPIC => self.create_replica::<GroupMachine>(assignment, log, clock, outbox),
-                TRANSACTIONS_TOPIC => self.create_replica::<TxnMachine>(assignment, log, clock, outbox),
-                _ => self.create_replica::<DataMachine>(assignment, log, clock, outbox),
+/// Opens the controller's replica, or creates its log in an empty directory.
+pub(crate) fn open_controller(
+    store: &Store,
+    context: &Arc<NodeContext>,
+    identity: &Identity,
+    found: &mut RecoveredLogs,
+) -> Result<Arc<Replica<ControllerMachine>>, NodeError> {
+    let name = controller_log_name();
+    let others = found.logs.len() + found.lost.len();
+    let log = match found.logs.remove(&name) {
+        Some(log) => log,
+        None if others == 0 => new_log(store.create_log(&name, &first_snapshot(&identity.first_voters()))?),
+        None => {
+            return Err(NodeError::Controller {
+                reason: format!(
+                    "the directory has {others} logs, but {name} is missing: put its folder back. {COPY_CONTROLLER_LOG}"
+                ),
             });
-            // If one replica cannot be created, the others and the node still start.
-            if let Err(error) = hosted {
-                failed.push((key, error));
-            }
         }
-        failed
+    };
+    if let Some(damage) = &log.damage {
+        return Err(NodeError::Controller { reason: format!("{damage}. {COPY_CONTROLLER_LOG}") });
+    }
+    found.has_rejoined = log.log.last().index == Index(0);
+
+    let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
+    let start = StartState::read(&log, context)?;
+    let environment = Environment { config: Arc::default(), cluster: Arc::default() };
+    build_replica(key, identity.raft_id, log.log, start, environment, context)
+}
+
+/// Deletes logs that belong to no topic.
+fn remove_orphans(local: &LocalNode, found: &mut RecoveredLogs) -> Result<(), NodeError> {
+    let mut orphaned = Ok(());
+    let orphans = std::mem::take(&mut found.logs);
+    if let Some((first, _)) = orphans.first_key_value() {
+        tracing::info!(count = orphans.len(), first, "deleting the logs of deleted topics");
+    }
+    for (name, orphan) in orphans {
+        let id = orphan.log.id();
+        let is_kept = found.has_rejoined && has_records(&orphan);
+        let removed = if is_kept { kept_logs::archive_log(local, id, &name) } else { local.store.delete_log(id) };
+        orphaned = orphaned.and(removed);
     }
 
-    /// Updates a replica with the new image. Returns the assignment if there is no replica yet.
-    fn update_replica<'a, M: HostedMachine>(
-        &self,
-        assignment: Assignment<'a>,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Option<Assignment<'a>> {
-        let replica = M::replicas(self).read().get(&assignment.key.partition_id()).cloned();
-        let Some(replica) = replica else { return Some(assignment) };
-        if let Some(reason) =
-            page_cache_loss::withdrawal_reason(assignment.partition, assignment.raft_id, PageCache::Open)
-        {
-            replica.withdraw(reason, outbox);
+    if !found.lost.is_empty()
+        && local.replicas.partitions().into_iter().all(|partition| partition.state().offline.is_none())
+    {
+        // Every partition here has its log, so the missing logs belong to deleted topics.
+        local.store.forget(&std::mem::take(&mut found.lost))?;
+    }
+    Ok(orphaned?)
+}
+
+/// Updates the replicas of these topics. Returns the assignments that have no replica yet.
+fn update_replicas<'a>(
+    local: &'a LocalNode,
+    image: &Arc<Image>,
+    topics: &[&'a Arc<Topic>],
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Vec<Assignment<'a>> {
+    let node_id = local.node_id();
+    let cluster = Arc::new(Cluster::new(Arc::clone(image), node_id, &local.options.static_config));
+    // Only coordinators use the cluster's state. Other replicas would keep an old image in memory.
+    let none: Arc<Cluster> = Arc::default();
+    let mut new = Vec::new();
+    for topic in topics {
+        let config = Arc::new(image.topic_config(&topic.name, node_id, &local.options.static_config));
+        let coordinates = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&&*topic.name);
+        let cluster = Arc::clone(if coordinates { &cluster } else { &none });
+        let environment = Environment { config, cluster };
+        for partition in &topic.partitions {
+            let Some(raft_id) = partition.raft_id_on(node_id) else { continue };
+            let key = ReplicaKey { topic: topic.name.clone(), topic_id: topic.id, partition: partition.index };
+            let beginning = image.bucket.beginning(topic.id, partition.index);
+            let environment = environment.clone();
+            let assignment = Assignment { local, key, raft_id, partition, beginning, environment };
+            let left = match &*topic.name {
+                OFFSETS_TOPIC => update_replica::<GroupMachine>(assignment, clock, outbox),
+                TRANSACTIONS_TOPIC => update_replica::<TxnMachine>(assignment, clock, outbox),
+                _ => update_replica::<DataMachine>(assignment, clock, outbox),
+            };
+            new.extend(left);
         }
-        let Environment { config, cluster } = assignment.environment;
-        let needs_update = replica.configure(config, cluster);
-        if let Some(request) = M::update_request(needs_update) {
-            // Rejected if this replica does not lead. The next leader sends the same request to its own machine.
-            drop(replica.submit(request, clock, outbox));
+    }
+    new
+}
+
+/// Creates replicas. Returns those that could not be created.
+fn create_replicas(
+    local: &LocalNode,
+    new: Vec<Assignment<'_>>,
+    is_first: bool,
+    found: &mut RecoveredLogs,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Vec<(ReplicaKey, NodeError)> {
+    for assignment in &new {
+        if let Err(error) = remove_superseded_log(assignment, found) {
+            tracing::error!(replica = %assignment.key, %error, "failed to delete a log that was replaced when its partition was recovered");
         }
-        None
+    }
+    let mut created = create_missing_logs(local, &new, found, is_first);
+    let mut failed = Vec::new();
+    for assignment in new {
+        let key = assignment.key.clone();
+        let hosted = take_log(&assignment, found, &mut created).and_then(|log| match &*key.topic {
+            OFFSETS_TOPIC => create_replica::<GroupMachine>(assignment, log, clock, outbox),
+            TRANSACTIONS_TOPIC => create_replica::<TxnMachine>(assignment, log, clock, outbox),
+            _ => create_replica::<DataMachine>(assignment, log, clock, outbox),
+        });
+        // If one replica cannot be created, the others and the node still start.
+        if let Err(error) = hosted {
+            failed.push((key, error));
+        }
+    }
+    failed
+}
+
+/// Updates a replica with the new image. Returns the assignment if there is no replica yet.
+fn update_replica<'a, M: HostedMachine>(
+    assignment: Assignment<'a>,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Option<Assignment<'a>> {
+    let replica = assignment.local.replicas.get::<M>(assignment.key.partition_id());
+    let Some(replica) = replica else { return Some(assignment) };
+    if let Some(reason) = page_cache_loss::withdrawal_reason(assignment.partition, assignment.raft_id, PageCache::Open)
+    {
+        replica.withdraw(reason, outbox);
+    }
+    let Environment { config, cluster } = assignment.environment;
+    let needs_update = replica.configure(config, cluster);
+    if let Some(request) = M::update_request(needs_update) {
+        // Rejected if this replica does not lead. The next leader sends the same request to its own machine.
+        drop(replica.submit(request, clock, outbox));
+    }
+    None
+}
+
+fn create_replica<M: HostedMachine>(
+    assignment: Assignment<'_>,
+    mut opened: OpenedLog,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) -> Result<(), NodeError> {
+    let Assignment { local, key, raft_id, partition, beginning, environment } = assignment;
+    if opened.hard_state.term < beginning.term {
+        opened.hard_state = HardState { term: beginning.term, vote: 0, ..opened.hard_state };
+    }
+    let alone = partition.sole_voter.filter(|alone| alone.raft_id == raft_id);
+    let lacks_entries = match alone {
+        Some(alone) => !continue_if_complete(local, &key, partition, alone, &mut opened)?,
+        None => false,
+    };
+
+    let start = match &opened.damage {
+        None => catch_panic(|| StartState::<M>::read(&opened, &local.context)),
+        Some(damage) => Err(damage.to_string()),
+    };
+    let (start, damage) = match start {
+        Ok(start) => (start, None),
+        Err(reason) => (StartState::of_unusable_log(&opened.log, raft_id), Some(reason)),
+    };
+
+    let mut withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
+    if withdrawal.is_none() && lacks_entries {
+        withdrawal = Some(page_cache_loss::LACKS_ENTRIES);
+    }
+    if start.page_cache == PageCache::Lost && withdrawal.is_none() {
+        let message = "the host has restarted or the disk was moved: acknowledged records after this offset that were only in the page cache (flush.mode=os) are lost";
+        local.context.problems.error(at_offset(&key, opened.log.next_offset()), message, None);
     }
 
-    fn create_replica<M: HostedMachine>(
-        &self,
-        assignment: Assignment<'_>,
-        mut opened: OpenedLog,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
-        let Assignment { node, key, raft_id, partition, beginning, environment } = assignment;
-        if opened.hard_state.term < beginning.term {
-            opened.hard_state = HardState { term: beginning.term, vote: 0, ..opened.hard_state };
-        }
-        let alone = partition.sole_voter.filter(|alone| alone.raft_id == raft_id);
-        let lacks_entries = match alone {
-            Some(alone) => !continue_if_complete(node, &key, partition, alone, &mut opened)?,
-            None => false,
-        };
+    let replica = build_replica(key, raft_id, opened.log, start, environment, &local.context)?;
+    let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
+    let should_not_lead = partition.replicas.len() > 1 && local.is_set_aside(local.node_id());
 
-        let start = match &opened.damage {
-            None => catch_panic(|| StartState::<M>::read(&opened, &node.context)),
-            Some(damage) => Err(damage.to_string()),
-        };
-        let (start, damage) = match start {
-            Ok(start) => (start, None),
-            Err(reason) => (StartState::of_unusable_log(&opened.log, raft_id), Some(reason)),
-        };
-
-        let mut withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
-        if withdrawal.is_none() && lacks_entries {
-            withdrawal = Some(page_cache_loss::LACKS_ENTRIES);
-        }
-        if start.page_cache == PageCache::Lost && withdrawal.is_none() {
-            let message = "the host has restarted or the disk was moved: acknowledged records after this offset that were only in the page cache (flush.mode=os) are lost";
-            node.context.problems.error(at_offset(&key, opened.log.next_offset()), message, None);
-        }
-
-        let partition_id = key.partition_id();
-        let replica = build_replica(key, raft_id, opened.log, start, environment, &node.context)?;
-        let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
-        let should_not_lead = partition.replicas.len() > 1 && node.is_set_aside(node.identity.node_id);
-
-        let mut is_offline = true;
-        if let Some(reason) = damage {
-            Replica::close(&replica, ReplicaError::Offline { reason }, outbox);
-        } else if node.context.progress.has_conflict(raft_id) {
-            replica.locked_step(outbox, |replica, inner, outbox| replica.stop_for_conflict(inner, outbox));
-        } else {
-            is_offline = false;
-        }
-
-        // A withdrawal comes second, because what it reports of the log depends on whether the replica is offline.
-        match withdrawal {
-            Some(reason) => replica.withdraw(reason, outbox),
-            None if is_offline => {}
-            None if (is_preferred && !should_not_lead) || alone.is_some() => Replica::campaign(&replica, clock, outbox),
-            None => Replica::tick(&replica, clock, outbox),
-        }
-
-        debug_assert!(
-            (!is_offline && withdrawal.is_none()) || replica.state().offline.is_some(),
-            "a replica that must not vote is about to get Raft messages (safety rules 12, 13 and 22)"
-        );
-        M::replicas(self).write().insert(partition_id, Arc::clone(&replica));
-        for message in self.early.lock().take(partition_id) {
-            Arc::clone(&replica).receive(message, Index(0), outbox);
-        }
-        Ok(())
+    let mut is_offline = true;
+    if let Some(reason) = damage {
+        Replica::close(&replica, ReplicaError::Offline { reason }, outbox);
+    } else if local.context.progress.has_conflict(raft_id) {
+        replica.locked_step(outbox, |replica, inner, outbox| replica.stop_for_conflict(inner, outbox));
+    } else {
+        is_offline = false;
     }
 
-    fn remove_absent<M: HostedMachine>(
-        &self,
-        node: &Node,
-        image: &Image,
-        changed: &ChangedTopics<'_>,
-        found: &mut RecoveredLogs,
-        outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
-        // An error does not keep the other replicas from being removed. The first one is returned.
-        let mut first_error = Ok(());
-        for replica in self.take_unassigned::<M>(node.identity.node_id, image, changed) {
-            let removed = close_and_remove(node, &replica, image, found, outbox);
-            first_error = first_error.and(removed);
-        }
-        Ok(first_error?)
+    // A withdrawal comes second, because what it reports of the log depends on whether the replica is offline.
+    match withdrawal {
+        Some(reason) => replica.withdraw(reason, outbox),
+        None if is_offline => {}
+        None if (is_preferred && !should_not_lead) || alone.is_some() => Replica::campaign(&replica, clock, outbox),
+        None => Replica::tick(&replica, clock, outbox),
     }
 
-    /// Takes the replicas out of their map that the image no longer assigns to this node under their Raft ids.
-    fn take_unassigned<M: HostedMachine>(
-        &self,
-        node_id: i32,
-        image: &Image,
-        changed: &ChangedTopics<'_>,
-    ) -> Vec<Arc<Replica<M>>> {
-        let mut replicas = M::replicas(self).write();
-        let mut unassigned = Vec::new();
-        for topics in changed.removable() {
-            for replica in replicas.values_of(topics) {
-                let (topic, partition) = replica.key().partition_id();
-                let raft_id = image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(node_id));
-                if raft_id != Some(replica.raft_id()) {
-                    unassigned.push((topic, partition));
-                }
-            }
-        }
-        unassigned.iter().filter_map(|partition_id| replicas.remove(partition_id)).collect()
+    debug_assert!(
+        (!is_offline && withdrawal.is_none()) || replica.state().offline.is_some(),
+        "a replica that must not vote is about to get Raft messages (safety rules 12, 13 and 22)"
+    );
+    local.replicas.insert(Arc::clone(&replica));
+    local.replicas.deliver_early_messages(&replica, outbox);
+    Ok(())
+}
+
+fn remove_absent<M: HostedMachine>(
+    local: &LocalNode,
+    image: &Image,
+    changed: &ChangedTopics<'_>,
+    found: &mut RecoveredLogs,
+    outbox: &mut dyn Outbox,
+) -> Result<(), NodeError> {
+    // An error does not keep the other replicas from being removed. The first one is returned.
+    let mut first_error = Ok(());
+    let is_unassigned = |replica: &Replica<M>| {
+        let (topic, partition) = replica.key().partition_id();
+        let raft_id = image.partition(topic, partition).and_then(|assigned| assigned.raft_id_on(local.node_id()));
+        raft_id != Some(replica.raft_id())
+    };
+    for replica in local.replicas.take_unassigned::<M>(changed.removable(), is_unassigned) {
+        let removed = close_and_remove(local, &replica, image, found, outbox);
+        first_error = first_error.and(removed);
     }
+    Ok(first_error?)
 }
 
 /// Closes a replica that is no longer assigned. Its log goes to the replica that takes over, to the folder `kept`, or is deleted.
 fn close_and_remove<M: HostedMachine>(
-    node: &Node,
+    local: &LocalNode,
     replica: &Arc<Replica<M>>,
     image: &Image,
     found: &mut RecoveredLogs,
@@ -388,8 +428,8 @@ fn close_and_remove<M: HostedMachine>(
     let key = replica.key();
     let log_id = replica.log_id();
     let assigned = image.partition(key.topic_id, key.partition);
-    let has_successor = assigned.is_some_and(|assigned| assigned.raft_id_on(node.identity.node_id).is_some());
-    let is_taken_over = has_successor && replica.has_withdrawn(&node.context);
+    let has_successor = assigned.is_some_and(|assigned| assigned.raft_id_on(local.node_id()).is_some());
+    let is_taken_over = has_successor && replica.has_withdrawn(&local.context);
 
     // This asks whether the replica is offline, which every closed one is.
     let was_left_out = assigned.is_some_and(|assigned| was_left_out_with_records(replica, assigned));
@@ -397,29 +437,29 @@ fn close_and_remove<M: HostedMachine>(
 
     // Look at the rest only now. Until the replica is closed, a produce that found it before its removal may append, and a
     // message of its leader may show a conflict.
-    let has_conflict = assigned.is_some() && node.context.progress.has_conflict(replica.raft_id());
+    let has_conflict = assigned.is_some() && local.context.progress.has_conflict(replica.raft_id());
     let is_kept = was_left_out || has_conflict || was_replaced_with_records(replica, image);
 
-    node.context.progress.set_conflict(replica.raft_id(), false);
-    node.context.forget(log_id);
-    node.context.flush.purge(log_id);
+    local.context.progress.set_conflict(replica.raft_id(), false);
+    local.context.forget(log_id);
+    local.context.flush.purge(log_id);
 
-    if is_taken_over && let Some(log) = node.store.handle(log_id) {
-        let reused = node.store.reuse_log(&log)?;
+    if is_taken_over && let Some(log) = local.store.handle(log_id) {
+        let reused = local.store.reuse_log(&log)?;
         found.logs.insert(log_name(key.partition_id()), reused);
         Ok(())
     } else if is_kept {
-        node.set_log_aside(log_id, &key.to_string())
+        kept_logs::archive_log(local, log_id, &key.to_string())
     } else {
-        node.store.delete_log(log_id)
+        local.store.delete_log(log_id)
     }
 }
 
 /// Forgets the leaders of partitions that the previous image had, and the new one lacks. Others stay, because a leader
 /// announces itself once, possibly before the image with its partition arrives here.
-fn forget_leaders_of_deleted(node: &Node, changed: &ChangedTopics<'_>, before: Option<&Image>, image: &Image) {
+fn forget_leaders_of_deleted(local: &LocalNode, changed: &ChangedTopics<'_>, before: Option<&Image>, image: &Image) {
     let Some(before) = before else { return };
-    node.context.leaders.retain(|topic, partition| {
+    local.context.leaders.retain(|topic, partition| {
         let was_there = !topic.is_nil() && changed.may_remove(topic) && before.partition(topic, partition).is_some();
         !was_there || image.partition(topic, partition).is_some()
     });
@@ -428,7 +468,7 @@ fn forget_leaders_of_deleted(node: &Node, changed: &ChangedTopics<'_>, before: O
 /// Lets a log continue alone, if the controller has chosen it and that has not happened yet. Returns `false` if the log lacks
 /// entries for which it was chosen.
 fn continue_if_complete(
-    node: &Node,
+    local: &LocalNode,
     key: &ReplicaKey,
     partition: &Assigned,
     alone: SoleVoter,
@@ -441,15 +481,15 @@ fn continue_if_complete(
         return Ok(false);
     }
 
-    page_cache_loss::continue_alone(&node.store, key, opened, alone)?;
+    page_cache_loss::continue_alone(&local.store, key, opened, alone)?;
     let was_chosen = alone.term == partition.recovered_in_term;
-    report_continuation(node, key, opened.log.next_offset(), was_chosen);
+    report_continuation(local, key, opened.log.next_offset(), was_chosen);
     Ok(true)
 }
 
 /// Reports that a replica continues without most of the others, and what is lost with them.
-fn report_continuation(node: &Node, key: &ReplicaKey, next_offset: Offset, was_chosen: bool) {
-    let problems = &node.context.problems;
+fn report_continuation(local: &LocalNode, key: &ReplicaKey, next_offset: Offset, was_chosen: bool) {
+    let problems = &local.context.problems;
     let replica = at_offset(key, next_offset);
     if was_chosen {
         let message =
@@ -469,7 +509,7 @@ fn at_offset(key: &ReplicaKey, next_offset: Offset) -> String {
 
 /// A replica that the image assigns to this node.
 struct Assignment<'a> {
-    node: &'a Node,
+    local: &'a LocalNode,
     key: ReplicaKey,
     raft_id: u64,
     partition: &'a Assigned,
@@ -486,11 +526,11 @@ fn remove_superseded_log(assignment: &Assignment<'_>, found: &mut RecoveredLogs)
         return Ok(());
     }
 
-    let node = assignment.node;
+    let local = assignment.local;
     let id = log.log.id();
     let is_kept = has_records(log);
     found.logs.remove(&name);
-    if is_kept { node.set_log_aside(id, &assignment.key.to_string()) } else { node.store.delete_log(id) }
+    if is_kept { kept_logs::archive_log(local, id, &assignment.key.to_string()) } else { local.store.delete_log(id) }
 }
 
 /// The results of creating logs, by name.
@@ -498,7 +538,12 @@ type CreatedLogs = BTreeMap<String, Result<Log, StorageError>>;
 
 /// Creates the missing logs of new replicas. If some logs have lost their folders, it is unknown which partitions they
 /// belonged to. Then a log that is missing for the first image may be one of them, and is not created.
-fn create_missing_logs(node: &Node, new: &[Assignment<'_>], found: &RecoveredLogs, is_first: bool) -> CreatedLogs {
+fn create_missing_logs(
+    local: &LocalNode,
+    new: &[Assignment<'_>],
+    found: &RecoveredLogs,
+    is_first: bool,
+) -> CreatedLogs {
     if is_first && !found.lost.is_empty() {
         return CreatedLogs::new();
     }
@@ -511,7 +556,7 @@ fn create_missing_logs(node: &Node, new: &[Assignment<'_>], found: &RecoveredLog
             missing.insert(name, first);
         }
     }
-    node.store.create_logs(&missing)
+    local.store.create_logs(&missing)
 }
 
 /// Returns the recovered or created log of a replica.
@@ -526,7 +571,7 @@ fn take_log(
     }
     match created.remove(&name) {
         Some(log) => Ok(new_log(log?)),
-        None => Ok(assignment.node.store.add_missing_log(
+        None => Ok(assignment.local.store.add_missing_log(
             &name,
             "the folder of the log is gone: put it back, or see `highwater partition recover --dry-run`",
         )),

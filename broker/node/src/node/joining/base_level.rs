@@ -15,48 +15,52 @@ use highwater_core::controller::image::Image;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
-use crate::node::Node;
+use crate::node::controller_client;
+use crate::node::local::LocalNode;
 
-impl Node {
-    /// Asks the controller for [`BASE_LEVEL`], if the cluster is below it and all nodes support it.
-    pub(crate) fn raise_to_base_level(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        let image = self.image();
-        if image.has_base_level() || !self.is_registered_in(&image) || self.awaits_consent_to_acls(&image) {
-            return;
-        }
-        if image.brokers_below_base_level().next().is_none() {
-            // The image will show the result. Until it does, the next periodic task asks again.
-            drop(self.send_to_controller(Request::UpdateFeatures(raise_to_base_level()), clock, outbox));
-        }
+/// Asks the controller for [`BASE_LEVEL`], if the cluster is below it and all nodes support it.
+pub(crate) fn request_base_level(local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) {
+    let image = local.image();
+    if image.has_base_level() || !local.is_registered_in(&image) || awaits_consent_to_acls(local, &image) {
+        return;
     }
-
-    /// Whether a higher level would make this node begin to enforce ACLs without its operator's consent.
-    pub(crate) fn awaits_consent_to_acls(&self, image: &Image) -> bool {
-        self.options.lacks_consent_to_acls && image.predates_acls()
+    if image.brokers_below_base_level().next().is_none() {
+        // The image will show the result. Until it does, the next periodic task asks again.
+        drop(controller_client::send_to_controller(
+            local,
+            Request::UpdateFeatures(raise_to_base_level()),
+            clock,
+            outbox,
+        ));
     }
+}
 
-    /// Returns what keeps the cluster below [`BASE_LEVEL`] and what the operator can do, if it needs the operator.
-    pub fn base_level_obstacle(&self) -> Option<String> {
-        let image = self.image();
-        let level = image.formats_level().filter(|level| *level < BASE_LEVEL)?;
-        let waiting = format!("this node serves once highwater.version has risen from {level} to {BASE_LEVEL}");
-        if self.awaits_consent_to_acls(&image) {
-            return Some(format!(
-                "{waiting}. That would begin to enforce ACLs, and the cluster has none, so it needs your consent: \
+/// Whether a higher level would make this node begin to enforce ACLs without its operator's consent.
+pub(super) fn awaits_consent_to_acls(local: &LocalNode, image: &Image) -> bool {
+    local.options.lacks_consent_to_acls && image.predates_acls()
+}
+
+/// Returns what keeps the cluster below [`BASE_LEVEL`] and what the operator can do, if it needs the operator.
+pub(crate) fn base_level_obstacle(local: &LocalNode) -> Option<String> {
+    let image = local.image();
+    let level = image.formats_level().filter(|level| *level < BASE_LEVEL)?;
+    let waiting = format!("this node serves once highwater.version has risen from {level} to {BASE_LEVEL}");
+    if awaits_consent_to_acls(local, &image) {
+        return Some(format!(
+            "{waiting}. That would begin to enforce ACLs, and the cluster has none, so it needs your consent: \
                  restart every node with security.enforce=true to enforce them at once, or with \
                  security.enforce=false to allow every client everything until you have created users and ACLs"
-            ));
-        }
-
-        let others = image.brokers_below_base_level().filter(|node_id| *node_id != self.identity.node_id);
-        let others: Vec<String> = others.map(|node_id| node_id.to_string()).collect();
-        if others.is_empty() {
-            return None;
-        }
-        Some(format!(
-            "{waiting}, which the last known release of these nodes does not support: {}. Start them with this \
-             release. If one is lost for good, start a new node with its id and an empty data directory",
-            others.join(", ")
-        ))
+        ));
     }
+
+    let others = image.brokers_below_base_level().filter(|node_id| *node_id != local.node_id());
+    let others: Vec<String> = others.map(|node_id| node_id.to_string()).collect();
+    if others.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "{waiting}, which the last known release of these nodes does not support: {}. Start them with this \
+             release. If one is lost for good, start a new node with its id and an empty data directory",
+        others.join(", ")
+    ))
 }

@@ -1,16 +1,19 @@
 //! The node's part in noticing old copies of data directories: it compares at each heartbeat, and saves what it has seen.
 
 use highwater_protocol::ids::Monotonic;
+use highwater_storage::store::Store;
 use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::{Outbox, Urgency};
+use crate::context::NodeContext;
 use crate::error::Fatal;
 use crate::limits::SAVE_PROGRESS_MS;
-use crate::node::Node;
-use crate::peer::directories::{DirectoryReport, Refusal};
+use crate::node::local::LocalNode;
+use crate::node::space::full_disks;
+use crate::peer::directories::DirectoryReport;
 
-/// The state of the periodic saves.
+/// Saves the file `progress`, which says how far the data directories of the peers have come.
 #[derive(Default)]
 pub(crate) struct ProgressSaves(Mutex<SaveState>);
 
@@ -33,101 +36,99 @@ struct Written {
     unsynced_bytes: u64,
 }
 
-impl Node {
-    /// Why another node has exited, if it said so before.
-    pub fn refusal_of(&self, node_id: i32) -> Option<Refusal> {
-        self.context.progress.refusal_of(node_id)
-    }
-
+impl ProgressSaves {
     /// Why this node must not run with its data directory, and what to do.
     pub(crate) fn refusal(&self) -> Option<String> {
-        self.progress_saves.0.lock().refusal.clone()
-    }
-
-    /// Compares directories with the sender of a heartbeat.
-    pub(crate) fn compare_directories(
-        &self,
-        from: i32,
-        report: DirectoryReport,
-        clock: Clock,
-        outbox: &mut dyn Outbox,
-    ) {
-        self.context.progress.receive(from, report, self.store.durable_sequence(), clock.now);
-        self.begin_voting(clock, outbox);
-    }
-
-    /// Starts an election for the controller once this node may vote.
-    pub(crate) fn begin_voting(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        if self.context.progress.decide(|| self.context.peers.nodes(), clock.now) {
-            self.controller().campaign_soon(clock, outbox);
-        }
+        self.0.lock().refusal.clone()
     }
 
     /// Asks for a save from time to time, and for a flush of the commit indexes that wait for one.
-    pub(crate) fn schedule_progress_save(&self, now: Monotonic, outbox: &mut dyn Outbox) {
-        let mut saves = self.progress_saves.0.lock();
+    pub(crate) fn schedule(&self, context: &NodeContext, now: Monotonic, outbox: &mut dyn Outbox) {
+        let mut saves = self.0.lock();
         if saves.next <= now {
             saves.next = now.after_ms(SAVE_PROGRESS_MS);
             saves.is_due = true;
-            if !self.context.flush.is_empty() {
+            if !context.flush.is_empty() {
                 outbox.notify_flusher(Urgency::CanWait);
             }
         }
     }
 
-    /// Saves the file `progress` if that is due. Fails if a node that serves clients is refused.
-    pub(crate) fn maintain_progress(&self) -> Result<(), Fatal> {
-        let is_due = std::mem::take(&mut self.progress_saves.0.lock().is_due);
-        if is_due && self.has_marks() {
-            self.advance_journal()?;
+    /// Saves the file `progress` if that is due. Fails if the journal cannot be written.
+    pub(crate) fn save_if_due(&self, local: &LocalNode) -> Result<(), Fatal> {
+        let is_due = std::mem::take(&mut self.0.lock().is_due);
+        if is_due && has_marks(local) {
+            self.advance_journal(local)?;
         }
-        self.save_progress(is_due);
-
-        match self.refusal() {
-            Some(reason) if self.is_ready() => Err(Fatal::Refused(reason)),
-            _ => Ok(()),
-        }
+        self.save(local, is_due);
+        Ok(())
     }
 
     /// Saves what is urgent, and the rest if it `is_due`. A node works without the file, so that it starts on a full disk, too.
-    pub(crate) fn save_progress(&self, is_due: bool) {
-        let progress = &self.context.progress;
-        let has_marks = self.has_marks();
+    pub(crate) fn save(&self, local: &LocalNode, is_due: bool) {
+        let progress = &local.context.progress;
+        let has_marks = has_marks(local);
         let Some(file) = progress.unsaved(is_due, has_marks) else { return };
-        let saved = file.write(self.disk.as_ref(), self.data_dir());
+        let saved = file.write(local.disk.as_ref(), local.data_dir());
         progress.saved(saved.is_ok(), has_marks);
 
-        let mut saves = self.progress_saves.0.lock();
-        saves.refusal = file.refusal_message(self.data_dir());
+        let mut saves = self.0.lock();
+        saves.refusal = file.refusal_message(local.data_dir());
         let was_failing = std::mem::replace(&mut saves.is_failing, saved.is_err());
         // A full disk has a warning of its own.
         if let Err(error) = saved
             && !was_failing
-            && self.check_space().is_ok()
+            && full_disks::check_space(&local.store).is_ok()
         {
             tracing::warn!(%error, "failed to save how far the other nodes have come; after a restart, this node may not notice an old copy of their directories. Retrying");
         }
     }
 
-    fn has_marks(&self) -> bool {
-        self.peers_count() > 0 && self.image().has_base_level()
+    /// Panics if a save is due without a next one being planned, or the saved position is ahead of the journal.
+    pub(crate) fn check_invariants(&self, store: &Store) {
+        let state = self.0.lock();
+        assert!(!state.is_due || state.next > Monotonic(0), "a save is due that was never scheduled");
+        assert!(state.written.journal_sequence <= store.durable_sequence(), "the journal has moved backwards");
     }
 
     /// Writes an empty journal record if only topics with `flush.mode=os` have got records, because marks count journal records.
-    fn advance_journal(&self) -> Result<(), Fatal> {
-        let saves = self.progress_saves.0.lock();
+    fn advance_journal(&self, local: &LocalNode) -> Result<(), Fatal> {
+        let saves = self.0.lock();
         let before = saves.written;
-        let now = self.written();
+        let now = written_so_far(&local.store);
         drop(saves);
 
         if now.journal_sequence == before.journal_sequence && now.unsynced_bytes != before.unsynced_bytes {
-            self.store.write_journal(&[]).map_err(|error| self.context.flush.fail(error))?;
+            local.store.write_journal(&[]).map_err(|error| local.context.flush.fail(error))?;
         }
-        self.progress_saves.0.lock().written = self.written();
+        self.0.lock().written = written_so_far(&local.store);
         Ok(())
     }
+}
 
-    fn written(&self) -> Written {
-        Written { journal_sequence: self.store.durable_sequence(), unsynced_bytes: self.store.unsynced_bytes() }
+/// Compares directories with the sender of a heartbeat.
+pub(crate) fn compare_directories(
+    local: &LocalNode,
+    from: i32,
+    report: DirectoryReport,
+    clock: Clock,
+    outbox: &mut dyn Outbox,
+) {
+    local.context.progress.receive(from, report, local.store.durable_sequence(), clock.now);
+    begin_voting(local, clock, outbox);
+}
+
+/// Starts an election for the controller once this node may vote.
+pub(crate) fn begin_voting(local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) {
+    if local.context.progress.decide(|| local.context.peers.nodes(), clock.now) {
+        local.controller().campaign_soon(clock, outbox);
     }
+}
+
+fn has_marks(local: &LocalNode) -> bool {
+    local.peers_count() > 0 && local.image().has_base_level()
+}
+
+fn written_so_far(store: &Store) -> Written {
+    Written { journal_sequence: store.durable_sequence(), unsynced_bytes: store.unsynced_bytes() }
 }

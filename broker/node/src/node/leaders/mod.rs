@@ -1,4 +1,5 @@
 //! Leadership transfers.
 
+pub(crate) mod fitness;
 pub(crate) mod leader_balance;
 pub(crate) mod leader_transfer;

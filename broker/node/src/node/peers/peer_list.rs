@@ -8,18 +8,28 @@ use std::sync::Arc;
 
 use highwater_core::controller::operations::{NodeEntry, peer_addresses};
 use highwater_protocol::ids::Monotonic;
+use parking_lot::Mutex;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
+use crate::context::NodeContext;
 use crate::limits::ASK_FOR_NODES_MS;
-use crate::node::Node;
+use crate::node::local::LocalNode;
+use crate::node::space::disk_shares::DiskShares;
 use crate::peer::messages::{Introduction, PeerRequest, PeerResponse};
 
 /// HOST:PORT of nodes, by id.
 pub type NodeAddresses = Arc<BTreeMap<i32, String>>;
 
+/// The nodes of the cluster and their addresses.
 #[derive(Default)]
 pub(crate) struct PeerList {
+    /// Shared with the handlers of the requests for other nodes' lists.
+    state: Arc<Mutex<KnownNodes>>,
+}
+
+#[derive(Default)]
+struct KnownNodes {
     addresses: NodeAddresses,
     /// The answer with the newest list that another node has given.
     newest: Introduction,
@@ -28,95 +38,72 @@ pub(crate) struct PeerList {
     controller_seen_at: Option<Monotonic>,
 }
 
-impl Node {
+impl PeerList {
     /// Returns the addresses of all nodes, this one included. When they change, the outbox is told that requests wait.
-    pub fn node_addresses(&self) -> NodeAddresses {
-        Arc::clone(&self.peer_list.lock().addresses)
-    }
-
-    /// Notes whether a node runs at an address that its name does not have yet. It gets no leaderships back meanwhile.
-    pub fn set_awaits_dns(&self, node_id: i32, awaits_dns: bool) {
-        self.context.heartbeats.set_awaits_dns(node_id, awaits_dns);
-    }
-
-    /// Returns a node that runs at an address to which its DNS name does not resolve yet, if there is one.
-    pub fn node_awaiting_dns(&self) -> Option<i32> {
-        self.context.heartbeats.node_awaiting_dns()
+    pub(crate) fn addresses(&self) -> NodeAddresses {
+        Arc::clone(&self.state.lock().addresses)
     }
 
     /// Whether the cluster has removed this node, which should stop. A node that was away then learns that from another node's list.
-    pub fn is_removed(&self) -> bool {
+    pub(crate) fn is_removed(&self, local: &LocalNode) -> bool {
         let is_this =
-            |node: &NodeEntry| node.is_removed() && node.removed_directory == self.identity.directory_id.as_bytes();
-        self.image().operations.nodes.get(&self.identity.node_id).is_some_and(is_this)
-            || self.peer_list.lock().newest.nodes.iter().any(is_this)
-    }
-
-    /// Returns who this node is, and which nodes it knows.
-    pub(crate) fn introduction(&self) -> Introduction {
-        // The index first, so that the list is at least as new as it says.
-        let image_index = self.image_index();
-        let nodes = self.image().operations.nodes.values().cloned().collect();
-        Introduction {
-            nodes,
-            image_index,
-            has_controller: self.controller_node().is_some(),
-            ..Introduction::of(&self.identity)
-        }
+            |node: &NodeEntry| node.is_removed() && node.removed_directory == local.identity.directory_id.as_bytes();
+        local.image().operations.nodes.get(&local.node_id()).is_some_and(is_this)
+            || self.state.lock().newest.nodes.iter().any(is_this)
     }
 
     /// Whether other nodes have just answered that they have a controller. This node asks only while it has none.
     pub(crate) fn others_have_controller(&self, now: Monotonic) -> bool {
-        self.peer_list.lock().controller_seen_at.is_some_and(|at| now < at.after_ms(5 * ASK_FOR_NODES_MS / 2))
+        self.state.lock().controller_seen_at.is_some_and(|at| now < at.after_ms(5 * ASK_FOR_NODES_MS / 2))
     }
 
     /// Starts and stops talking to nodes as the newest list says.
-    pub(crate) fn update_peers(&self, now: Monotonic, outbox: &mut dyn Outbox) {
-        let own = self.identity.node_id;
-        if !self.options.nodes.contains_key(&own) {
+    pub(crate) fn update(&self, local: &LocalNode, disk_shares: &DiskShares, now: Monotonic, outbox: &mut dyn Outbox) {
+        let own = local.node_id();
+        if !local.options.nodes.contains_key(&own) {
             // No other node could reach this one.
             return;
         }
         // This may wait for the controller's disk, so it comes before the lock that each tick takes.
-        let image_index = self.image_index();
-        let mut list = self.peer_list.lock();
+        let image_index = local.image_index();
+        let mut list = self.state.lock();
         let addresses = if list.newest.image_index > image_index {
-            peer_addresses(&list.newest.nodes, &self.options.nodes)
+            peer_addresses(&list.newest.nodes, &local.options.nodes)
         } else {
-            peer_addresses(self.image().operations.nodes.values(), &self.options.nodes)
+            peer_addresses(local.image().operations.nodes.values(), &local.options.nodes)
         };
         if addresses != *list.addresses {
             let others: Vec<i32> = addresses.keys().copied().filter(|node_id| *node_id != own).collect();
-            self.context.peers.set_nodes(
+            local.context.peers.set_nodes(
                 &others,
-                self.parallelism(),
-                self.options.least_peer_window_bytes,
-                self.options.memory_bytes,
+                local.parallelism(),
+                local.options.least_peer_window_bytes,
+                local.options.memory_bytes,
             );
-            self.context.heartbeats.set_peers(own, &others, now);
-            self.context.clocks.set_peers(&others);
-            self.disk_shares.retain_peers(&others);
-            self.context.memory.retain_peers(&others);
+            local.context.heartbeats.set_peers(own, &others, now);
+            local.context.clocks.set_peers(&others);
+            disk_shares.retain_peers(&others);
+            local.context.memory.retain_peers(&others);
             list.addresses = Arc::new(addresses);
             outbox.notify_requests();
         }
     }
 
     /// Asks other nodes for their lists, if this node has no controller.
-    pub(crate) fn ask_for_nodes(&self, clock: Clock, outbox: &mut dyn Outbox) {
+    pub(crate) fn ask_for_nodes(&self, local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) {
         {
-            let next = &mut self.peer_list.lock().next_request;
+            let next = &mut self.state.lock().next_request;
             if *next > clock.now {
                 return;
             }
             *next = clock.now.after_ms(ASK_FOR_NODES_MS);
         }
-        if self.controller_node().is_some() {
+        if local.controller_node().is_some() {
             return;
         }
-        for node_id in self.context.peers.nodes() {
-            let list = Arc::clone(&self.peer_list);
-            let cluster_id = self.identity.cluster_id;
+        for node_id in local.context.peers.nodes() {
+            let list = Arc::clone(&self.state);
+            let cluster_id = local.identity.cluster_id;
             let handler = move |response, _: &mut dyn Outbox| {
                 let mut list = list.lock();
                 if let Some(PeerResponse::Introduction(said)) = response
@@ -130,7 +117,27 @@ impl Node {
                     }
                 }
             };
-            self.context.requests.send(node_id, PeerRequest::Introduction(true), Box::new(handler), outbox);
+            local.context.requests.send(node_id, PeerRequest::Introduction(true), Box::new(handler), outbox);
         }
+    }
+
+    /// Panics unless this node has a send queue for exactly the other nodes of the list.
+    pub(crate) fn check_invariants(&self, context: &NodeContext, own_id: i32) {
+        let state = self.state.lock();
+        let others = state.addresses.keys().copied().filter(|node_id| *node_id != own_id);
+        assert!(others.eq(context.peers.nodes()), "the send queues differ from the list of nodes");
+    }
+}
+
+/// Returns who this node is, and which nodes it knows.
+pub(crate) fn introduction(local: &LocalNode) -> Introduction {
+    // The index first, so that the list is at least as new as it says.
+    let image_index = local.image_index();
+    let nodes = local.image().operations.nodes.values().cloned().collect();
+    Introduction {
+        nodes,
+        image_index,
+        has_controller: local.controller_node().is_some(),
+        ..Introduction::of(&local.identity)
     }
 }

@@ -9,11 +9,9 @@
 use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Broker;
-use highwater_protocol::ids::Monotonic;
 use parking_lot::RwLock;
 
-use crate::cluster::progress_file::DirectoryHistory;
-use crate::node::Node;
+use crate::node::local::LocalNode;
 
 /// The incarnation of every process of release 0.5, whose handshakes name none.
 const UNNAMED: u64 = 0;
@@ -63,62 +61,43 @@ pub enum PeerAccess {
     Duplicate,
 }
 
-impl Node {
-    /// The random number that identifies this process.
-    pub fn incarnation(&self) -> u64 {
-        self.context.heartbeats.incarnation
-    }
-
-    /// Returns which processes have used this data directory, and how far it has come.
-    pub fn directory_history(&self) -> DirectoryHistory {
-        self.context.progress.history(self.store.durable_sequence())
-    }
-
+impl PeerProcesses {
     /// Notes that a process has accepted a connection of this node.
-    pub fn note_reached(&self, node_id: i32, incarnation: u64) {
-        self.peer_processes.reached.add(node_id, incarnation);
+    pub(crate) fn note_reached(&self, node_id: i32, incarnation: u64) {
+        self.reached.add(node_id, incarnation);
     }
 
     /// Notes that this node has accepted a connection of a process.
-    pub fn note_accepted(&self, node_id: i32, incarnation: u64) {
-        self.peer_processes.callers.add(node_id, incarnation);
+    pub(crate) fn note_accepted(&self, node_id: i32, incarnation: u64) {
+        self.callers.add(node_id, incarnation);
     }
 
     /// Returns what this node accepts from a process now.
-    pub fn peer_access(&self, node_id: i32, incarnation: u64) -> PeerAccess {
-        if self.peer_processes.reached.newest(node_id) == Some(incarnation) {
+    pub(crate) fn access(&self, local: &LocalNode, node_id: i32, incarnation: u64) -> PeerAccess {
+        if self.reached.newest(node_id) == Some(incarnation) {
             PeerAccess::Full
-        } else if self.is_alive(node_id) {
+        } else if local.is_alive(node_id) {
             PeerAccess::Duplicate
         } else {
             PeerAccess::OneWay
         }
     }
 
-    /// Whether this node has seen the data directory of a peer in a state that is not in this history.
-    pub fn is_old_copy(&self, node_id: i32, history: &DirectoryHistory) -> bool {
-        self.context.progress.mark_of(node_id).is_some_and(|seen| history.lacks(seen))
-    }
-
-    /// When the last heartbeat of a peer arrived.
-    pub fn last_heard(&self, node_id: i32) -> Monotonic {
-        self.context.heartbeats.last_heard(node_id)
-    }
-
-    /// Notes that a peer takes this directory for an old copy. A starting node does not vote while that lasts (safety
-    /// rule 21).
-    pub fn note_rejected_as_old_copy(&self, now: Monotonic) {
-        self.context.progress.wait_again(now);
-    }
-
     /// Whether clients may be sent to the addresses with which a broker has registered. In a copy of a cluster, they
     /// are those of the original until the broker registers again. A node of the original may accept a connection of the
     /// copy, but opens none to it.
-    pub fn has_current_addresses(&self, broker: &Broker) -> bool {
+    pub(crate) fn has_current_addresses(&self, local: &LocalNode, broker: &Broker) -> bool {
         let node_id = broker.node_id;
-        let PeerProcesses { reached, callers } = &self.peer_processes;
+        let PeerProcesses { reached, callers } = self;
         let is_connected_both_ways = reached.has_registrant(broker) && callers.has_registrant(broker);
-        let is_heard_by_others = !self.is_alive(node_id) && self.is_reachable(node_id);
-        node_id == self.identity.node_id || is_connected_both_ways || is_heard_by_others
+        let is_heard_by_others = !local.is_alive(node_id) && local.is_reachable(node_id);
+        node_id == local.node_id() || is_connected_both_ways || is_heard_by_others
+    }
+
+    /// Panics if this node counts one of its own processes as a peer.
+    pub(crate) fn check_invariants(&self, own_id: i32) {
+        for processes in [&self.reached, &self.callers] {
+            assert_eq!(processes.newest(own_id), None, "this node is its own peer");
+        }
     }
 }

@@ -49,7 +49,7 @@ pub struct DiskReservation {
 }
 
 impl DiskAccount {
-    pub(crate) fn new(limit_bytes: u64) -> Self {
+    pub(super) fn new(limit_bytes: u64) -> Self {
         Self { limit_bytes, balance: Mutex::default() }
     }
 
@@ -75,25 +75,25 @@ impl DiskAccount {
         base + base / 100 * TOMBSTONE_PERCENT
     }
 
-    pub(crate) fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.balance.lock().full_until.is_some()
     }
 
-    pub(crate) fn is_nearly_full(&self) -> bool {
+    pub(super) fn is_nearly_full(&self) -> bool {
         let balance = self.balance.lock();
         balance.near_until.or(balance.full_until).is_some()
     }
 
-    pub(crate) fn total_bytes(&self) -> u64 {
+    pub(super) fn total_bytes(&self) -> u64 {
         self.balance.lock().total_bytes
     }
 
-    pub(crate) fn reserved_bytes(&self) -> u64 {
+    pub(super) fn reserved_bytes(&self) -> u64 {
         self.balance.lock().reserved_bytes
     }
 
     /// Renews the credit. It counts from the total at the start of the measurement, which may have missed all later bytes.
-    pub(crate) fn record(&self, used: MeasuredUse, total_at_start: u64, nodes: u64) {
+    pub(super) fn record(&self, used: MeasuredUse, total_at_start: u64, nodes: u64) {
         let free_bytes = self.limit_bytes.saturating_sub(used.stored_bytes + used.reserved_bytes);
         let credit_bytes = free_bytes.min(self.limit_bytes / 100 * DISK_CREDIT_PERCENT) / nodes;
 
@@ -113,6 +113,21 @@ impl DiskAccount {
         }
         balance.full_until.take_if(|until| *until <= used.at);
         balance.near_until.take_if(|until| *until <= used.at);
+    }
+
+    /// Panics if the balance contradicts itself or the last measurement.
+    pub(super) fn check_invariants(&self, limit_bytes: u64) {
+        let balance = self.balance.lock();
+        assert_eq!(self.limit_bytes, limit_bytes, "an account is stored under another limit");
+        assert!(balance.reserved_bytes <= balance.total_bytes, "more bytes are reserved than ever were");
+
+        let Some(last) = balance.last else {
+            return assert_eq!(balance.credit_end, 0, "an account has credit without a measurement");
+        };
+        assert!(balance.least_bytes.is_some_and(|least| least <= last.stored_bytes), "the minimum lacks a measurement");
+        for until in [balance.full_until, balance.near_until].into_iter().flatten() {
+            assert!(last.at < until, "a prefix counts as full beyond its deadline");
+        }
     }
 
     fn add(self: &Arc<Self>, balance: &mut Balance, bytes: u64) -> DiskReservation {

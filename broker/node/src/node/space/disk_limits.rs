@@ -14,11 +14,11 @@ use highwater_protocol::ids::{Monotonic, PartitionId};
 use parking_lot::{Mutex, RwLock};
 use uuid::Uuid;
 
-use super::disk_account::{DiskAccount, MeasuredUse};
 use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
 use crate::limits::SEGMENT_OVERHEAD_BYTES;
-use crate::node::Node;
+use crate::node::local::LocalNode;
+use crate::node::space::disk_account::{DiskAccount, MeasuredUse};
 use crate::peer::disk_use::{DiskUse, TopicSizes};
 use crate::peer::messages::{PeerRequest, PeerResponse};
 use crate::replica::replies::Reply;
@@ -28,7 +28,8 @@ pub(crate) struct DiskAccounts {
     accounts: RwLock<HashMap<DiskLimit, Arc<DiskAccount>>>,
     /// The largest replica of each partition, as of the last time that any of its nodes answered.
     sizes: Mutex<BTreeMap<PartitionId, u64>>,
-    pub(crate) wants_erasure: AtomicBool,
+    /// Whether a prefix near its limit waits for its trimmed records to be erased.
+    wants_erasure: AtomicBool,
 }
 
 /// A measurement that has begun.
@@ -42,19 +43,25 @@ pub struct DiskMeasurement {
     pub replies: Vec<Reply<DiskUse>>,
 }
 
-impl Node {
+impl DiskAccounts {
     /// Returns the account of a limit.
-    pub fn disk_account(&self, limit: &DiskLimit) -> Arc<DiskAccount> {
-        if let Some(account) = self.disk_accounts.accounts.read().get(limit) {
+    pub(crate) fn account(&self, limit: &DiskLimit) -> Arc<DiskAccount> {
+        if let Some(account) = self.accounts.read().get(limit) {
             return Arc::clone(account);
         }
-        let mut accounts = self.disk_accounts.accounts.write();
+        let mut accounts = self.accounts.write();
         Arc::clone(accounts.entry(limit.clone()).or_insert_with(|| Arc::new(DiskAccount::new(limit.bytes))))
     }
 
     /// Asks the other nodes what they use of these limits.
-    pub fn begin_measurement(&self, limits: &[DiskLimit], now: Monotonic, outbox: &mut dyn Outbox) -> DiskMeasurement {
-        let totals = limits.iter().map(|limit| (limit.clone(), self.disk_account(limit).total_bytes())).collect();
+    pub(crate) fn begin_measurement(
+        &self,
+        local: &LocalNode,
+        limits: &[DiskLimit],
+        now: Monotonic,
+        outbox: &mut dyn Outbox,
+    ) -> DiskMeasurement {
+        let totals = limits.iter().map(|limit| (limit.clone(), self.account(limit).total_bytes())).collect();
         let prefix = match limits {
             [first, rest @ ..] if rest.iter().all(|limit| limit.prefix.starts_with(&first.prefix)) => {
                 first.prefix.clone()
@@ -63,23 +70,28 @@ impl Node {
         };
 
         let mut replies = Vec::new();
-        for &node_id in self.image().brokers.keys() {
-            if node_id != self.identity.node_id && self.is_alive(node_id) {
+        for &node_id in local.image().brokers.keys() {
+            if node_id != local.node_id() && local.is_alive(node_id) {
                 let node = Leader { node_id, epoch: Default::default() };
-                replies.push(self.ask_leader(node, PeerRequest::DiskUse(prefix.clone()), disk_use_in, outbox));
+                replies.push(local.ask_leader(node, PeerRequest::DiskUse(prefix.clone()), disk_use_in, outbox));
             }
         }
         DiskMeasurement { prefix, totals, at: now, replies }
     }
 
     /// Updates the accounts with the answers that have come. Returns the use of each limit.
-    pub fn finish_measurement(&self, measurement: DiskMeasurement, mut answers: Vec<DiskUse>) -> Vec<MeasuredUse> {
-        answers.push(self.local_disk_use(&measurement.prefix));
+    pub(crate) fn finish_measurement(
+        &self,
+        local: &LocalNode,
+        measurement: DiskMeasurement,
+        mut answers: Vec<DiskUse>,
+    ) -> Vec<MeasuredUse> {
+        answers.push(self.local_disk_use(local, &measurement.prefix));
         let largest = largest_replicas(&answers);
-        let image = self.image();
+        let image = local.image();
 
         // The lock is held to the end, or a slower measurement could put older sizes in the place of these.
-        let mut sizes = self.disk_accounts.sizes.lock();
+        let mut sizes = self.sizes.lock();
         sizes.extend(largest);
         let mut uses = Vec::new();
         for (limit, total_at_start) in measurement.totals {
@@ -88,59 +100,66 @@ impl Node {
                 reserved_bytes: answers.iter().filter_map(|answer| answer.reserved_bytes.get(&limit.prefix)).sum(),
                 at: measurement.at,
             };
-            self.disk_account(&limit).record(used, total_at_start, image.brokers.len().max(1) as u64);
+            self.account(&limit).record(used, total_at_start, image.brokers.len().max(1) as u64);
             uses.push(used);
         }
         uses
     }
 
     /// Returns the bytes of one replica of a partition, if it was measured.
-    pub fn measured_bytes(&self, topic_id: Uuid, partition: i32) -> Option<u64> {
-        self.disk_accounts.sizes.lock().get(&(topic_id, partition)).copied()
+    pub(crate) fn measured_bytes(&self, topic_id: Uuid, partition: i32) -> Option<u64> {
+        self.sizes.lock().get(&(topic_id, partition)).copied()
     }
 
     /// Forgets the measurements of limits and topics that no longer exist.
-    pub fn forget_old_measurements(&self) {
-        let image = self.image();
-        self.disk_accounts.sizes.lock().retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());
-        self.disk_accounts.accounts.write().retain(|limit, account| {
+    pub(crate) fn forget_old_measurements(&self, local: &LocalNode) {
+        let image = local.image();
+        self.sizes.lock().retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());
+        self.accounts.write().retain(|limit, account| {
             let current = image.limits.get(&limit.prefix).and_then(PrefixLimits::disk);
             current.as_ref() == Some(limit) || account.reserved_bytes() > 0
         });
     }
 
     /// Whether a prefix of a topic is at its limit. Its owner is then waiting for whatever frees space.
-    pub(crate) fn is_at_disk_limit(&self, config: &TopicConfig) -> bool {
-        config.disk_limits.iter().any(|limit| self.disk_account(limit).is_full())
+    pub(crate) fn is_at_limit(&self, config: &TopicConfig) -> bool {
+        config.disk_limits.iter().any(|limit| self.account(limit).is_full())
     }
 
     /// Whether a prefix of a topic is near its limit, or at it. Retention and trims then free parts of segments, too.
-    pub(crate) fn is_near_disk_limit(&self, config: &TopicConfig) -> bool {
-        config.disk_limits.iter().any(|limit| self.disk_account(limit).is_nearly_full())
+    pub(crate) fn is_near_limit(&self, config: &TopicConfig) -> bool {
+        config.disk_limits.iter().any(|limit| self.account(limit).is_nearly_full())
+    }
+
+    /// Asks for trimmed records to be erased soon, because a prefix is near its disk limit.
+    pub(crate) fn request_erasure(&self) {
+        self.wants_erasure.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether a prefix near its disk limit has asked for [`Node::erase_trimmed`] since the last call.
-    pub fn take_erasure_request(&self) -> bool {
-        self.disk_accounts.wants_erasure.swap(false, Ordering::Relaxed)
+    pub(crate) fn take_erasure_request(&self) -> bool {
+        self.wants_erasure.swap(false, Ordering::Relaxed)
     }
 
     /// Returns what the topics with a prefix use here. The empty prefix stands for all topics with a limit.
-    pub(crate) fn local_disk_use(&self, prefix: &str) -> DiskUse {
+    pub(crate) fn local_disk_use(&self, local: &LocalNode, prefix: &str) -> DiskUse {
         let mut used = DiskUse::default();
         // Reservations come before logs: bytes that move meanwhile then count twice, instead of not at all.
-        for (limit, account) in self.disk_accounts.accounts.read().iter() {
+        for (limit, account) in self.accounts.read().iter() {
             if limit.prefix.starts_with(prefix) && account.reserved_bytes() > 0 {
                 *used.reserved_bytes.entry(limit.prefix.clone()).or_default() += account.reserved_bytes();
             }
         }
 
-        let image = self.image();
+        let image = local.image();
         for topic in image.topics_with_prefix(prefix) {
             if prefix.is_empty() && image.limits.of_topic(&topic.name).next().is_none() {
                 continue;
             }
             let mut bytes = BTreeMap::new();
-            for replica in topic.partitions.iter().filter_map(|partition| self.data(topic.id, partition.index)) {
+            for replica in
+                topic.partitions.iter().filter_map(|partition| local.replicas.data(topic.id, partition.index))
+            {
                 let segments = replica.reader().segments();
                 let sizes =
                     segments.iter().map(|segment| segment.bytes + u64::from(segment.sealed) * SEGMENT_OVERHEAD_BYTES);
@@ -149,6 +168,13 @@ impl Node {
             used.topics.push(TopicSizes { topic_id: topic.id.as_bytes().to_vec(), bytes });
         }
         used
+    }
+
+    /// Panics if the balance of an account contradicts itself.
+    pub(crate) fn check_invariants(&self) {
+        for (limit, account) in self.accounts.read().iter() {
+            account.check_invariants(limit.bytes);
+        }
     }
 }
 

@@ -11,12 +11,13 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use highwater_storage::store::Store;
 use parking_lot::Mutex;
 
 use crate::base::ids::ReplicaKey;
 use crate::limits::DISK_SHARES;
-use crate::node::Node;
-use crate::node::space::full_disks::{follower_reserve, room_for_followers};
+use crate::node::local::LocalNode;
+use crate::node::space::full_disks::{self, follower_reserve, room_for_followers};
 use crate::peer::frame::Heartbeat;
 
 /// The admitted bytes of a node, and the values of that count at which it has to stop.
@@ -46,7 +47,7 @@ impl Drop for PendingWrite<'_> {
 }
 
 /// What follows from the last heartbeat of another node.
-pub(crate) struct PeerShare {
+struct PeerShare {
     /// Where the share of its disk ends.
     end: u64,
     /// The bytes that it has for the disk of this node.
@@ -67,8 +68,102 @@ impl Default for DiskShares {
 }
 
 impl DiskShares {
+    /// Forgets the share of a peer that is lost.
+    pub(crate) fn forget_peer(&self, node_id: i32) {
+        self.set_peer(node_id, None);
+    }
+
+    /// Forgets the nodes that were removed. The next heartbeat updates the first end.
+    pub(crate) fn retain_peers(&self, others: &[i32]) {
+        self.peers.lock().retain(|node_id, _| others.contains(node_id));
+    }
+
+    /// Counts records that are about to be appended to a partition that is led here, or returns why they do not fit.
+    pub(crate) fn admit_records(
+        &self,
+        local: &LocalNode,
+        key: &ReplicaKey,
+        bytes: u64,
+    ) -> Result<PendingWrite<'_>, String> {
+        if let Some(reason) = full_disks::why_no_room(local, key) {
+            return Err(reason);
+        }
+        let write = self.begin_write(&local.store, bytes).ok_or_else(|| why_too_large(&local.store, bytes))?;
+
+        let admitted_bytes = &self.admitted_bytes;
+        loop {
+            let before = admitted_bytes.load(Ordering::Acquire);
+            self.check_shares(local, key, before, bytes)?;
+            if admitted_bytes.compare_exchange(before, before + bytes, Ordering::AcqRel, Ordering::Acquire).is_ok() {
+                return Ok(write);
+            }
+        }
+    }
+
+    /// Counts records that are about to be written. Returns `None` if they and the other pending writes would take
+    /// space of the reserve.
+    pub(crate) fn begin_write(&self, store: &Store, bytes: u64) -> Option<PendingWrite<'_>> {
+        // The count comes first, so that a write that ends meanwhile may be subtracted twice, but is not missed.
+        let other_bytes = self.writing_bytes.fetch_add(bytes, Ordering::AcqRel);
+        let write = PendingWrite { shares: self, bytes };
+
+        let space = store.check_space();
+        if room_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
+            return None;
+        }
+        Some(write)
+    }
+
+    /// The bytes that each leader may add to the disk of this node; `None` if the floor is switched off.
+    pub(crate) fn offered_share(&self, local: &LocalNode) -> Option<u64> {
+        let space = local.store.check_space();
+        if space.floor == 0 {
+            return None;
+        }
+        let usable = space.usable().saturating_sub(self.incoming_bytes());
+        let leaders = (local.peers_count() as u64 + 1).min(DISK_SHARES);
+        if leaders == 1 {
+            return Some(usable.saturating_sub(follower_reserve(&space)));
+        }
+
+        // Leaders may still use their last shares while the next ones are on their way, so these have only half of the space.
+        let above_floor = usable.saturating_sub(space.floor).saturating_sub(space.journal_file) / 2;
+        let below_floor = usable.min(space.floor).saturating_sub(follower_reserve(&space));
+        Some((above_floor + below_floor) / leaders)
+    }
+
+    /// Renews the share of this node's own disk. Call it at each tick.
+    pub(crate) fn renew_own_share(&self, local: &LocalNode) {
+        // The count comes first, so that a concurrent batch may be subtracted twice, but is not missed.
+        let admitted_bytes = self.admitted_bytes.load(Ordering::Acquire);
+        let Some(share) = self.offered_share(local) else { return };
+        let space = local.store.check_space();
+        let above_floor = space.usable().saturating_sub(space.floor);
+
+        self.floor_at.store(admitted_bytes.saturating_add(above_floor), Ordering::Release);
+        self.own_end.store(admitted_bytes.saturating_add(share), Ordering::Release);
+    }
+
+    /// Takes the share that a heartbeat offers. The entries that are still on their way to its sender count against it.
+    pub(crate) fn renew_peer_share(&self, local: &LocalNode, node_id: i32, heartbeat: &Heartbeat) {
+        let admitted_bytes = self.admitted_bytes.load(Ordering::Acquire);
+        let pending_bytes = local.peer_queue(node_id).map_or(0, |queue| queue.window.pending_bytes());
+        let left = heartbeat.disk_share.unwrap_or(u64::MAX).saturating_sub(pending_bytes);
+        let end = admitted_bytes.saturating_add(left);
+        self.set_peer(node_id, Some(PeerShare { end, incoming_bytes: heartbeat.pending_bytes }));
+    }
+
+    /// Panics if the lock-free limit would admit bytes beyond the share of a peer, or a write is still pending.
+    pub(crate) fn check_invariants(&self) {
+        let first_peer_end = self.first_peer_end.load(Ordering::Acquire);
+        for (node_id, share) in self.peers.lock().iter() {
+            assert!(first_peer_end <= share.end, "records could exceed the share of node {node_id} unnoticed");
+        }
+        assert_eq!(self.writing_bytes.load(Ordering::Acquire), 0, "a write is pending after its call has returned");
+    }
+
     /// Sets what another node has said, or forgets that node.
-    pub(crate) fn set_peer(&self, node_id: i32, share: Option<PeerShare>) {
+    fn set_peer(&self, node_id: i32, share: Option<PeerShare>) {
         let mut peers = self.peers.lock();
         match share {
             Some(share) => peers.insert(node_id, share),
@@ -76,11 +171,6 @@ impl DiskShares {
         };
         let first_end = peers.values().map(|peer| peer.end).min().unwrap_or(u64::MAX);
         self.first_peer_end.store(first_end, Ordering::Release);
-    }
-
-    /// Forgets the nodes that were removed. The next heartbeat updates the first end.
-    pub(crate) fn retain_peers(&self, others: &[i32]) {
-        self.peers.lock().retain(|node_id, _| others.contains(node_id));
     }
 
     /// The bytes that other leaders have admitted for the disk of this node, and that may not be on it yet.
@@ -95,99 +185,23 @@ impl DiskShares {
         }
         self.peers.lock().iter().filter(|(_, peer)| peer.end < count).map(|(node_id, _)| *node_id).collect()
     }
+
+    fn check_shares(&self, local: &LocalNode, key: &ReplicaKey, admitted_bytes: u64, bytes: u64) -> Result<(), String> {
+        let end = admitted_bytes + bytes;
+        if admitted_bytes > self.floor_at.load(Ordering::Acquire) || end > self.own_end.load(Ordering::Acquire) {
+            return Err(why_too_large(&local.store, bytes));
+        }
+
+        full_disks::why_no_majority(local, key, self.peers_ending_below(end)).map_or(Ok(()), Err)
+    }
 }
 
-impl Node {
-    /// Counts records that are about to be appended to a partition that is led here, or returns why they do not fit.
-    pub fn admit_records(&self, key: &ReplicaKey, bytes: u64) -> Result<PendingWrite<'_>, String> {
-        if let Some(reason) = self.why_no_room(key) {
-            return Err(reason);
-        }
-        let write = self.begin_write(bytes).ok_or_else(|| self.why_too_large(bytes))?;
-
-        let admitted_bytes = &self.disk_shares.admitted_bytes;
-        loop {
-            let before = admitted_bytes.load(Ordering::Acquire);
-            self.check_shares(key, before, bytes)?;
-            if admitted_bytes.compare_exchange(before, before + bytes, Ordering::AcqRel, Ordering::Acquire).is_ok() {
-                return Ok(write);
-            }
-        }
-    }
-
-    /// Counts records that are about to be written. Returns `None` if they and the other pending writes would take
-    /// space of the reserve.
-    pub(crate) fn begin_write(&self, bytes: u64) -> Option<PendingWrite<'_>> {
-        let shares = &self.disk_shares;
-        // The count comes first, so that a write that ends meanwhile may be subtracted twice, but is not missed.
-        let other_bytes = shares.writing_bytes.fetch_add(bytes, Ordering::AcqRel);
-        let write = PendingWrite { shares, bytes };
-
-        let space = self.store.check_space();
-        if room_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
-            return None;
-        }
-        Some(write)
-    }
-
-    /// The bytes that each leader may add to the disk of this node; `None` if the floor is switched off.
-    pub(crate) fn disk_share(&self) -> Option<u64> {
-        let space = self.store.check_space();
-        if space.floor == 0 {
-            return None;
-        }
-        let usable = space.usable().saturating_sub(self.disk_shares.incoming_bytes());
-        let leaders = (self.peers_count() as u64 + 1).min(DISK_SHARES);
-        if leaders == 1 {
-            return Some(usable.saturating_sub(follower_reserve(&space)));
-        }
-
-        // Leaders may still use their last shares while the next ones are on their way, so these have only half of the space.
-        let above_floor = usable.saturating_sub(space.floor).saturating_sub(space.journal_file) / 2;
-        let below_floor = usable.min(space.floor).saturating_sub(follower_reserve(&space));
-        Some((above_floor + below_floor) / leaders)
-    }
-
-    /// Renews the share of this node's own disk. Call it at each tick.
-    pub(crate) fn renew_own_share(&self) {
-        let shares = &self.disk_shares;
-        // The count comes first, so that a concurrent batch may be subtracted twice, but is not missed.
-        let admitted_bytes = shares.admitted_bytes.load(Ordering::Acquire);
-        let Some(share) = self.disk_share() else { return };
-        let space = self.store.check_space();
-        let above_floor = space.usable().saturating_sub(space.floor);
-
-        shares.floor_at.store(admitted_bytes.saturating_add(above_floor), Ordering::Release);
-        shares.own_end.store(admitted_bytes.saturating_add(share), Ordering::Release);
-    }
-
-    /// Takes the share that a heartbeat offers. The entries that are still on their way to its sender count against it.
-    pub(crate) fn renew_peer_share(&self, node_id: i32, heartbeat: &Heartbeat) {
-        let shares = &self.disk_shares;
-        let admitted_bytes = shares.admitted_bytes.load(Ordering::Acquire);
-        let pending_bytes = self.peer_queue(node_id).map_or(0, |queue| queue.window.pending_bytes());
-        let left = heartbeat.disk_share.unwrap_or(u64::MAX).saturating_sub(pending_bytes);
-        let end = admitted_bytes.saturating_add(left);
-        shares.set_peer(node_id, Some(PeerShare { end, incoming_bytes: heartbeat.pending_bytes }));
-    }
-
-    fn check_shares(&self, key: &ReplicaKey, admitted_bytes: u64, bytes: u64) -> Result<(), String> {
-        let shares = &self.disk_shares;
-        let end = admitted_bytes + bytes;
-        if admitted_bytes > shares.floor_at.load(Ordering::Acquire) || end > shares.own_end.load(Ordering::Acquire) {
-            return Err(self.why_too_large(bytes));
-        }
-
-        self.why_no_majority(key, shares.peers_ending_below(end)).map_or(Ok(()), Err)
-    }
-
-    fn why_too_large(&self, bytes: u64) -> String {
-        let space = self.store.check_space();
-        format!(
-            "the disk has {} bytes free, and {bytes} more, with the records that are being written, could take it \
+fn why_too_large(store: &Store, bytes: u64) -> String {
+    let space = store.check_space();
+    format!(
+        "the disk has {} bytes free, and {bytes} more, with the records that are being written, could take it \
              below the floor of {} bytes: free space, or send smaller batches",
-            space.usable(),
-            space.floor
-        )
-    }
+        space.usable(),
+        space.floor
+    )
 }

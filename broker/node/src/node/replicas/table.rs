@@ -21,10 +21,10 @@ impl<T> PartitionTable<T> {
     }
 
     pub(super) fn insert(&mut self, (topic, partition): PartitionId, value: T) {
-        let place = usize::try_from(partition).expect("the partitions of an image count from 0");
+        let position = usize::try_from(partition).expect("the partitions of an image count from 0");
         let row = self.0.entry(topic).or_default();
-        row.resize_with(row.len().max(place + 1), || None);
-        row[place] = Some(value);
+        row.resize_with(row.len().max(position + 1), || None);
+        row[position] = Some(value);
     }
 
     pub(super) fn remove(&mut self, (topic, partition): &PartitionId) -> Option<T> {
@@ -35,6 +35,16 @@ impl<T> PartitionTable<T> {
             self.0.remove(topic);
         }
         value
+    }
+
+    /// Panics unless each row ends with a value, and each value is at the position that `id_of` gives for it.
+    pub(super) fn check_invariants(&self, id_of: impl Fn(&T) -> PartitionId) {
+        for (topic, row) in &self.0 {
+            assert!(matches!(row.last(), Some(Some(_))), "the row of topic {topic} does not end with a value");
+            for (partition, value) in (0..).zip(row) {
+                assert!(value.as_ref().is_none_or(|value| id_of(value) == (*topic, partition)), "a value is misplaced");
+            }
+        }
     }
 
     /// All values, in the order of their partitions.
