@@ -9,18 +9,11 @@ use std::sync::atomic::Ordering;
 
 use highwater_core::machine::{Machine, Token};
 use highwater_core::view::ReaderView;
-use highwater_protocol::ids::{Index, Offset};
+use highwater_protocol::ids::Offset;
 
 use crate::base::outbox::Outbox;
 use crate::replica::replies::{Condition, Reply};
 use crate::replica::{Inner, Replica};
-
-/// The last entry that was acknowledged before its commit.
-#[derive(Clone, Copy)]
-pub(crate) struct EarlyAcknowledgement {
-    index: Index,
-    next_offset: Offset,
-}
 
 impl<M: Machine> Replica<M> {
     /// Whether producers should wait for [`Self::when_backlog_ends`]. This takes no lock.
@@ -32,7 +25,7 @@ impl<M: Machine> Replica<M> {
     pub fn when_backlog_ends(self: &Arc<Self>, outbox: &mut dyn Outbox) -> Reply<()> {
         let (sender, reply) = Reply::pair();
         self.locked_step(outbox, |replica, inner, outbox| {
-            inner.waiting_producers.push(sender);
+            inner.leadership.add_waiting_producer(sender);
             replica.update_backlog(inner, outbox);
         });
         reply
@@ -42,9 +35,7 @@ impl<M: Machine> Replica<M> {
         let has_backlog = inner.has_backlog();
         self.has_backlog.store(has_backlog, Ordering::Relaxed);
         if !has_backlog {
-            for producer in inner.waiting_producers.drain(..) {
-                producer.send(Ok(()), outbox);
-            }
+            inner.leadership.release_producers(outbox);
         }
     }
 
@@ -66,7 +57,7 @@ impl<M: Machine> Replica<M> {
         if waits_for_commit {
             inner.replies.hold(token, Condition { entry: inner.folded, copies: 1, confirmation: 0 }, reply);
         } else {
-            inner.acknowledged = Some(EarlyAcknowledgement { index: inner.folded.index, next_offset });
+            inner.leadership.note_early_acknowledgement(inner.folded.index, next_offset);
             inner.replies.answer(token, reply, outbox);
         }
     }
@@ -84,9 +75,9 @@ impl<M: Machine> Replica<M> {
     }
 
     pub(super) fn offsets_at_risk(&self, inner: &Inner<M>) -> Option<Range<Offset>> {
-        let last = inner.acknowledged.filter(|last| last.index > inner.committed())?;
+        let acknowledged_end = inner.leadership.acknowledged_beyond(inner.committed())?;
         let high_watermark = self.committed()?.high_watermark()?;
-        Some(high_watermark..last.next_offset)
+        Some(high_watermark..acknowledged_end)
     }
 }
 
@@ -94,7 +85,9 @@ impl<M: Machine> Inner<M> {
     fn has_backlog(&self) -> bool {
         let mut with_all = 1;
         let mut others = 0;
-        for &follower in self.pipelines.by_follower.keys().filter(|follower| self.raft.is_voter(**follower)) {
+        for &follower in
+            self.leadership.pipelines().by_follower.keys().filter(|follower| self.raft.is_voter(**follower))
+        {
             if self.next_index(follower) > self.folded.index.0 {
                 with_all += 1;
             } else {

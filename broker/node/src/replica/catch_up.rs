@@ -67,7 +67,7 @@ impl<M: Machine> Replica<M> {
         if !is_same_term {
             return;
         }
-        let Some(pipeline) = inner.pipelines.by_follower.get_mut(&read.follower) else {
+        let Some(pipeline) = inner.leadership.pipelines_mut().by_follower.get_mut(&read.follower) else {
             return;
         };
         pipeline.is_reading = false;

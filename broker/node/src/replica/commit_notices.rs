@@ -32,7 +32,8 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// The last entry of whose commit a follower has to learn without delay.
     pub(super) fn urgent_commit(&self, follower: u64) -> u64 {
-        let has_consumers = self.pipelines.by_follower.get(&follower).is_none_or(|pipeline| pipeline.has_consumers);
+        let has_consumers =
+            self.leadership.pipelines().by_follower.get(&follower).is_none_or(|pipeline| pipeline.has_consumers);
         if has_consumers { self.folded.index.0 } else { self.last_internal.0 }
     }
 }

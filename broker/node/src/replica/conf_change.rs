@@ -94,7 +94,7 @@ impl<M: Machine> Inner<M> {
             return false;
         }
         if raft_id == self.raft.id() {
-            self.unpersisted.is_durable(self.membership_ready)
+            self.durability.unpersisted().is_durable(self.membership_ready)
         } else {
             self.knows_members(raft_id)
         }

@@ -9,7 +9,6 @@ use highwater_core::config::topic::FlushMode;
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Index;
 use highwater_storage::entry::fingerprint;
-use highwater_storage::journal::record::Change;
 use raft::ProgressState;
 use raft::eraftpb::{EntryType, Message, MessageType};
 
@@ -17,7 +16,6 @@ use crate::base::flush::{FlushRequest, FlushWaiter};
 use crate::base::outbox::Outbox;
 use crate::error::ReplicaError;
 use crate::peer::directories::Refusal;
-use crate::replica::flush_request::journal_hard_state;
 use crate::replica::{Inner, Replica};
 
 /// The reason shown for a replica that is offline because its committed entries differ from its leader's.
@@ -49,13 +47,13 @@ impl<M: Machine> Replica<M> {
         // With `flush.mode=os`, the entries themselves are not durable.
         if inner.takes_input()
             && inner.machine.flush_mode() != FlushMode::Os
-            && let Some(state) = inner.unqueued_hard_state.take()
+            && let Some(hard_state) = inner.durability.take_hard_state()
             && let Some(target) = self.flush_target()
         {
             self.context().flush.push(FlushRequest {
                 target,
                 log: self.log.clone(),
-                changes: vec![Change::HardState(journal_hard_state(&state))],
+                changes: vec![hard_state],
                 waiter: FlushWaiter::Nobody,
                 bytes: 0,
                 sync_segments: false,

@@ -30,14 +30,14 @@ impl<M: Machine> Replica<M> {
         }
 
         // A truncation and a new term may need one flush after the other, and no response leaves in between.
-        let is_mute = inner.stalled.is_some() || inner.unpersisted.has_new_vote();
+        let is_mute = inner.durability.is_stalled() || inner.durability.unpersisted().has_new_vote();
         let waits = &mut inner.waits;
-        if is_mute || !inner.unpersisted.is_durable(waits.ready) {
+        if is_mute || !inner.durability.unpersisted().is_durable(waits.ready) {
             self.context().delays.note_flush_wait(waits.flush_ms, now);
             waits.flush_ms += RAFT_TICK_MS;
         } else {
             waits.flush_ms = 0;
-            waits.ready = inner.unpersisted.newest().unwrap_or(waits.ready);
+            waits.ready = inner.durability.unpersisted().newest().unwrap_or(waits.ready);
         }
     }
 
@@ -58,7 +58,7 @@ impl<M: Machine> Replica<M> {
         }
 
         // A request or a vote leaves only after the flush, so the wait for its response has not begun.
-        if !has_leader && !raft.is_leader() && !inner.unpersisted.is_empty() {
+        if !has_leader && !raft.is_leader() && !inner.durability.unpersisted().is_empty() {
             raft.skip_election_tick();
             inner.waits.response_ms = 0;
             return;

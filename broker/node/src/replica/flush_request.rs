@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use highwater_core::config::topic::FlushMode;
 use highwater_core::machine::Machine;
-use highwater_storage::journal::record::{self, Change};
+use highwater_storage::journal::record::Change;
 use highwater_storage::limits::SEGMENT_SYNC_BYTES;
-use raft::eraftpb::HardState;
 
 use crate::base::flush::{FlushRequest, FlushTarget, FlushWaiter};
 use crate::base::outbox::{Outbox, Urgency};
 use crate::limits::EARLY_CRC_BYTES;
+use crate::replica::durability::FlushPlan;
 use crate::replica::{Inner, Replica};
 
 /// Changes of a replica for the flusher.
@@ -33,21 +32,14 @@ impl<M: Machine> Replica<M> {
         must_flush: bool,
         outbox: &mut dyn Outbox,
     ) -> bool {
-        debug_assert!(
-            inner.is_open || !inner.unjournalled,
-            "entries are only in the page cache, and the journal does not say so (safety rule 13)"
-        );
-
-        let mut changes = inner.raft.mut_store().log.take_changes();
+        let changes = inner.raft.mut_store().log.take_changes();
         let bytes = changes.iter().map(appended_bytes).sum();
         self.report_growth(inner, bytes);
 
         // The mode comes from the machine, so that all replicas change it at the same entry (safety rule 13).
-        let to_page_cache = inner.machine.flush_mode() == FlushMode::Os;
-        if to_page_cache {
-            inner.unjournalled |= !changes.is_empty();
-            changes.retain(|change| !matches!(change, Change::Append(_)));
-        }
+        let mode = inner.machine.flush_mode();
+        let plan = inner.durability.plan_flush(changes, mode, self.context().boot, must_flush);
+        let Some(FlushPlan { mut changes, sync_segments }) = plan else { return false };
 
         // Larger appends are usually synced in their segments, and need no such checksum.
         if (EARLY_CRC_BYTES..SEGMENT_SYNC_BYTES).contains(&bytes) {
@@ -58,36 +50,6 @@ impl<M: Machine> Replica<M> {
             }
         }
 
-        // The journal gets the boot id before the first acknowledgement from the page cache. Only so can a later start
-        // tell that acknowledged entries were lost (safety rule 13).
-        if to_page_cache != inner.is_open {
-            changes.push(if to_page_cache {
-                Change::UnsyncedSince(self.context().boot.unwrap_or_default())
-            } else {
-                Change::Synced
-            });
-            inner.is_open = to_page_cache;
-        }
-
-        // Replay removes everything behind a truncation (safety rule 1). If the journal does not get the new entries, a
-        // checkpoint has to cover them.
-        let has_truncated = std::mem::take(&mut inner.has_truncated);
-        let mut needs_checkpoint = has_truncated && to_page_cache;
-        if planted!(CutForgetsPageCache) {
-            needs_checkpoint = false;
-        }
-
-        // A new commit index alone is not worth a flush. It goes along with the next one.
-        if !must_flush && !needs_checkpoint && changes.is_empty() {
-            return false;
-        }
-        if let Some(state) = inner.unqueued_hard_state.take() {
-            changes.push(Change::HardState(journal_hard_state(&state)));
-        }
-
-        // After a change back to `flush.mode=fsync`, the entries from before it are in no journal record.
-        let leaves_page_cache = !to_page_cache && std::mem::take(&mut inner.unjournalled);
-        let sync_segments = needs_checkpoint || leaves_page_cache;
         let urgency = if inner.machine.lingers() && !must_flush { Urgency::CanWait } else { Urgency::Urgent };
         let waiter = FlushWaiter::Ready(number);
         self.queue_flush(PendingChanges { changes, waiter, bytes, sync_segments, urgency }, outbox);
@@ -132,9 +94,4 @@ fn appended_bytes(change: &Change) -> usize {
         Change::Append(run) => run.length(),
         _ => 0,
     }
-}
-
-/// Raft's hard state as it is stored in the journal.
-pub(crate) fn journal_hard_state(state: &HardState) -> record::HardState {
-    record::HardState { term: state.term, vote: state.vote, commit: state.commit }
 }

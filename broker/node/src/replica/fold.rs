@@ -108,7 +108,7 @@ impl<M: Machine> Inner<M> {
         self.raft.mut_store().drop_memberships_after(last.index);
         self.rebuild_machine(last.index)?;
         self.folded = last;
-        self.has_truncated = true;
+        self.durability.note_truncation();
         self.has_new_manifest = true;
 
         // Other entries will commit at these indexes, and must not bring old snapshots and views into force

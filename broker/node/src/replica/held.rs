@@ -49,7 +49,7 @@ impl<M: Machine> Replica<M> {
     }
 
     pub(super) fn update_busy(&self, inner: &Inner<M>) {
-        self.is_busy.store(!inner.held.is_empty() || !inner.unpersisted.is_empty(), Ordering::Relaxed);
+        self.is_busy.store(!inner.held.is_empty() || !inner.durability.unpersisted().is_empty(), Ordering::Relaxed);
     }
 
     /// Writes the batches that [`Self::submit_and_hold`] has left, unless that has happened meanwhile.

@@ -55,7 +55,7 @@ impl<M: Machine> Replica<M> {
         if planted!(HibernatesAfterLoss) {
             is_leader_lost = false;
         }
-        if inner.unpersisted.is_empty() && !is_leader_lost {
+        if inner.durability.unpersisted().is_empty() && !is_leader_lost {
             inner.next_tick = None;
             inner.leader_held_by_all = Index(message.last);
         }
@@ -80,7 +80,7 @@ impl<M: Machine> Inner<M> {
             && raft.committed() == last
             && raft.successor().is_none()
             && self.read_indexes.is_idle()
-            && self.unpersisted.is_empty()
+            && self.durability.unpersisted().is_empty()
             && raft.replicas().all(|(id, progress)| {
                 progress.matched == last && (id == raft.id() || progress.committed_index >= self.urgent_commit(id))
             })

@@ -103,7 +103,7 @@ impl<M: Machine> Inner<M> {
         for (raft_id, progress) in raft.voters() {
             // A follower that has just caught up is announced only at the next tick.
             let has_everything = raft_id == raft.id() || progress.matched >= raft.committed();
-            count += usize::from(has_everything || self.followers.is_in_sync(node_of(raft_id)));
+            count += usize::from(has_everything || self.leadership.is_in_sync(node_of(raft_id)));
         }
         count
     }
@@ -118,7 +118,7 @@ impl<M: Machine> Replica<M> {
         let context = self.context();
         let raft = &inner.raft;
         let committed = raft.committed();
-        let followers = &mut inner.followers;
+        let followers = inner.leadership.followers_mut();
         if followers.term != raft.term() {
             let announced = context.leaders.out_of_sync(self.key().partition_id());
             *followers = Followers { term: raft.term(), since: now, followers: BTreeMap::new(), reported: announced };

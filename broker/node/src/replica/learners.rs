@@ -15,7 +15,8 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a replica has to stay a learner. A voter would get the rest of the log at full speed, and even a few entries can be large.
     pub(super) fn is_held_back(&self, inner: &Inner<M>, raft_id: u64) -> bool {
-        let was_sent_all = inner.pipelines.by_follower.get(&raft_id).is_some_and(|pipeline| pipeline.was_sent_all);
+        let was_sent_all =
+            inner.leadership.pipelines().by_follower.get(&raft_id).is_some_and(|pipeline| pipeline.was_sent_all);
         !was_sent_all && self.allowance(inner, raft_id).is_some()
     }
 

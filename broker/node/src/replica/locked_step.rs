@@ -28,7 +28,6 @@ use highwater_core::machine::Machine;
 use highwater_core::view::ReaderView;
 use highwater_protocol::ids::{Index, Monotonic, Offset};
 use highwater_storage::error::StorageError;
-use highwater_storage::log::Truncation;
 use raft::eraftpb::{Entry as RaftEntry, EntryType, Message, MessageType};
 use raft::{Ready, StateRole};
 
@@ -38,35 +37,13 @@ use crate::base::outbox::Outbox;
 use crate::error::{NodeError, ReplicaError};
 use crate::peer::frame::Frame;
 use crate::replica::bursts::shrink_if_empty;
+use crate::replica::durability::StalledReady;
 use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::Hold;
 use crate::replica::membership::{self, Membership};
 use crate::replica::replies::LogProgress;
 use crate::replica::unpersisted_readies::UnpersistedReady;
 use crate::replica::{Inner, Replica};
-
-/// A Ready that replaces entries. It waits for the journal record of the truncation.
-pub(crate) struct StalledReady {
-    ready: Ready,
-    truncation: Truncation,
-}
-
-/// A term, and the Raft id for which this replica has voted in it; 0 for none.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Ballot {
-    pub(crate) term: u64,
-    pub(crate) vote: u64,
-}
-
-impl Ballot {
-    /// Whether the term has not fallen, and no vote has changed within a term.
-    fn may_follow(self, earlier: Self) -> bool {
-        if self.term != earlier.term {
-            return self.term > earlier.term;
-        }
-        earlier.vote == 0 || earlier.vote == self.vote
-    }
-}
 
 impl<M: Machine> Replica<M> {
     /// Runs `act` under the lock, with everything before and after it. Returns `None` if it panicked: then the replica
@@ -175,7 +152,7 @@ impl<M: Machine> Replica<M> {
         if planted!(FlushCountsForLater) {
             flushed += 1;
         }
-        inner.unpersisted.flushed(flushed);
+        inner.durability.note_flushed(flushed);
 
         // A stalled Ready continues before Raft hears of the flush, because Raft gets no input until then
         // (safety rule 4).
@@ -188,7 +165,7 @@ impl<M: Machine> Replica<M> {
 
     /// Continues with a stalled Ready, because the record of its truncation is durable.
     fn resume_stalled(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
-        let Some(StalledReady { ready, truncation }) = inner.stalled.take() else { return Ok(()) };
+        let Some(StalledReady { ready, truncation }) = inner.durability.take_stalled() else { return Ok(()) };
         if !inner.raft.mut_store().log.truncate(&truncation)? {
             // The plan is out of date, and nothing was removed.
             return self.handle_ready(inner, ready, outbox);
@@ -203,7 +180,7 @@ impl<M: Machine> Replica<M> {
         if !inner.takes_input() {
             return;
         }
-        if let Some((number, messages)) = inner.unpersisted.take_durable() {
+        if let Some((number, messages)) = inner.durability.take_durable() {
             inner.raft.on_persist_ready(number);
             self.send(inner, messages, outbox);
         }
@@ -273,13 +250,13 @@ impl<M: Machine> Replica<M> {
     /// Holds a Ready back until the journal has its truncation. If the files were shortened first, a start after a
     /// crash would take them for damaged (safety rule 4).
     fn stall(&self, inner: &mut Inner<M>, stalled: StalledReady, outbox: &mut dyn Outbox) {
-        assert!(inner.stalled.is_none(), "Raft returned a Ready while another one waits for its truncation");
+        assert!(!inner.durability.is_stalled(), "Raft returned a Ready while another one waits for its truncation");
         let changes = vec![stalled.truncation.change()];
         self.queue_flush(
             PendingChanges { changes, waiter: FlushWaiter::Truncation, ..PendingChanges::default() },
             outbox,
         );
-        inner.stalled = Some(stalled);
+        inner.durability.stall(stalled);
     }
 
     /// Carries out a Ready whose entries continue the log.
@@ -289,7 +266,10 @@ impl<M: Machine> Replica<M> {
         mut ready: Ready,
         outbox: &mut dyn Outbox,
     ) -> Result<(), StorageError> {
-        debug_assert!(inner.stalled.is_none(), "a Ready overtakes one that waits for its truncation (safety rule 4)");
+        debug_assert!(
+            !inner.durability.is_stalled(),
+            "a Ready overtakes one that waits for its truncation (safety rule 4)"
+        );
         let number = ready.number();
 
         // The entries come first: once Raft has the Ready back, it reads them from the log.
@@ -307,14 +287,7 @@ impl<M: Machine> Replica<M> {
             inner.membership_ready = number;
         }
 
-        let mut has_new_vote = false;
-        if let Some(state) = ready.hs() {
-            let ballot = Ballot { term: state.term, vote: state.vote };
-            debug_assert!(ballot.may_follow(inner.ballot), "{ballot:?} takes back {:?} (safety rule 3)", inner.ballot);
-            has_new_vote = ballot != inner.ballot;
-            inner.ballot = ballot;
-            inner.unqueued_hard_state = Some(state.clone());
-        }
+        let has_new_vote = ready.hs().is_some_and(|state| inner.durability.note_hard_state(state));
 
         for confirmed in ready.take_read_states() {
             inner.read_indexes.confirm(read_index_number(&confirmed.request_ctx), outbox);
@@ -349,7 +322,7 @@ impl<M: Machine> Replica<M> {
 
         // A Ready without a flush of its own joins the queue too: its messages may confirm the entries of an earlier
         // one. If there is none, it is durable at once.
-        inner.unpersisted.push(UnpersistedReady { number, needs_flush, has_new_vote, messages: held });
+        inner.durability.push_ready(UnpersistedReady { number, needs_flush, has_new_vote, messages: held });
         self.report_durable(inner, outbox);
         Ok(())
     }
@@ -370,7 +343,7 @@ impl<M: Machine> Replica<M> {
         }
         // The leadership goes to a follower that has the whole log, so no acknowledged record is at risk.
         if from_leader.iter().any(|message| message.get_msg_type() == MessageType::MsgTimeoutNow) {
-            inner.acknowledged = None;
+            inner.leadership.forget_early_acknowledgement();
             // The successor has caught up, and the wait for its campaign begins.
             inner.raft.restart_election_clock();
         }
@@ -379,7 +352,7 @@ impl<M: Machine> Replica<M> {
         }
 
         // A leader says nothing before its term is durable (safety rule 3).
-        if has_new_vote || inner.unpersisted.has_new_vote() {
+        if has_new_vote || inner.durability.unpersisted().has_new_vote() {
             held.extend(from_leader);
         } else {
             self.send(inner, from_leader, outbox);
@@ -509,7 +482,7 @@ impl<M: Machine> Replica<M> {
 
     /// Drops what only a leader has: the machine's soft state, and the replies and effects that wait.
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
-        if let Some(term) = inner.elected_in.take() {
+        if let Some(term) = inner.leadership.end() {
             self.log_records_at_risk(inner);
             if term == inner.raft.term() {
                 // Without a majority there is no new leader that would tell the others.
@@ -517,7 +490,7 @@ impl<M: Machine> Replica<M> {
                 self.context().leader_watchers.wake(outbox);
             }
             inner.machine.deposed();
-            inner.acknowledged = None;
+            inner.leadership.forget_early_acknowledgement();
             self.set_acknowledged_end(Offset(0));
             if planted!(MachineForgottenWithLeadership) {
                 inner.machine = M::default();
@@ -528,8 +501,7 @@ impl<M: Machine> Replica<M> {
         let rejection = ReplicaError::NotLeader { epoch: inner.epoch() };
         inner.fail_replies_of_lost_term(&rejection, outbox);
         inner.read_indexes.fail_all(&rejection, outbox);
-        // The next leader derives the effects from its state (transaction rule 2).
-        inner.effects.clear();
+        inner.leadership.drop_effects();
     }
 
     fn update_deadline(self: &Arc<Self>, inner: &mut Inner<M>) {
@@ -566,13 +538,13 @@ struct CommittedViews<V> {
 impl<M: Machine> Inner<M> {
     /// Whether Raft may get input. It may not while a Ready waits for a truncation (safety rule 4).
     pub(crate) fn takes_input(&self) -> bool {
-        self.offline.is_none() && self.stalled.is_none()
+        self.offline.is_none() && !self.durability.is_stalled()
     }
 
     /// A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead the same
     /// term again with other entries (safety rule 3). Any other replica only gives up its pipelines.
     fn may_replicate(&self) -> bool {
-        !self.raft.is_leader() || !self.unpersisted.has_new_vote()
+        !self.raft.is_leader() || !self.durability.unpersisted().has_new_vote()
     }
 
     /// Asserts the invariant of this module. It holds once the entries of a Ready are appended.
@@ -593,7 +565,7 @@ impl<M: Machine> Inner<M> {
 
         // While a truncation waits, the commit index may already count the new entries, but the views belong to the
         // old ones.
-        let mut waits_for_truncation = self.stalled.is_some();
+        let mut waits_for_truncation = self.durability.is_stalled();
         if planted!(CutTailShown) {
             waits_for_truncation = false;
         }
@@ -626,7 +598,7 @@ impl<M: Machine> Inner<M> {
     /// Sends the replies whose conditions are met (safety rules 8, 19 and 20).
     fn release_replies(&mut self, outbox: &mut dyn Outbox) {
         debug_assert!(
-            self.stalled.is_none(),
+            !self.durability.is_stalled(),
             "replies are checked against entries that are being replaced (safety rule 8)"
         );
 

@@ -15,6 +15,7 @@ mod commit_notices;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
 mod doubted;
+mod durability;
 mod election_clock;
 pub(crate) mod flush_mailbox;
 pub(crate) mod flush_request;
@@ -22,6 +23,7 @@ mod fold;
 pub(crate) mod held;
 pub(crate) mod hibernate;
 pub(crate) mod in_sync;
+mod leadership;
 pub(crate) mod learners;
 pub(crate) mod locked_step;
 pub(crate) mod membership;
@@ -58,16 +60,14 @@ use std::sync::{Arc, Weak};
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::topics::is_internal;
-use highwater_core::effect::Effect;
 use highwater_core::machine::{Machine, Outcome};
 use highwater_core::manifest::Manifest;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
 use highwater_storage::error::StorageError;
-use highwater_storage::journal::record::{self, Change, LogId};
+use highwater_storage::journal::record::{self, LogId};
 use highwater_storage::log::{LogHandle, Snapshot};
 use highwater_storage::reader::LogReader;
 use parking_lot::{Mutex, RwLock};
-use raft::eraftpb::HardState;
 
 use crate::base::clock::Clock;
 use crate::base::deadlines::DeadlineTarget;
@@ -79,21 +79,18 @@ use crate::base::outbox::Outbox;
 use crate::cluster::state_memory::StateAccount;
 use crate::context::NodeContext;
 use crate::error::ReplicaError;
-use crate::replica::backlog::EarlyAcknowledgement;
+use crate::replica::durability::{Durability, FlushPlan, journal_hard_state};
 use crate::replica::election_clock::Waits;
 use crate::replica::flush_mailbox::FlushMailbox;
-use crate::replica::flush_request::{PendingChanges, journal_hard_state};
+use crate::replica::flush_request::PendingChanges;
 use crate::replica::held::HeldBatches;
-use crate::replica::in_sync::Followers;
-use crate::replica::locked_step::{Ballot, StalledReady};
-use crate::replica::pipelines::Pipelines;
+use crate::replica::leadership::Leadership;
 use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
-use crate::replica::replies::{Replies, Sender};
+use crate::replica::replies::Replies;
 use crate::replica::rivals::Yields;
 use crate::replica::tick_pace::TickPace;
-use crate::replica::unpersisted_readies::UnpersistedReadies;
 use crate::replica::unstable_bytes::UnstableBytes;
 use crate::replica::view::{PublishedView, Serving};
 
@@ -173,10 +170,8 @@ pub(crate) struct Inner<M: Machine> {
     /// The last folded entry that is not a batch. Followers act on its commit, so they learn of that at once.
     last_internal: Index,
     pub(crate) held: HeldBatches<M::Reply>,
-    /// Readys that are not durable yet.
-    pub(crate) unpersisted: UnpersistedReadies,
-    /// A Ready that waits for the journal record of a truncation.
-    pub(crate) stalled: Option<StalledReady>,
+    durability: Durability,
+    leadership: Leadership,
     /// Time of the next Raft tick. `None` for a single replica and during hibernation.
     pub(crate) next_tick: Option<Monotonic>,
     pace: TickPace,
@@ -187,26 +182,9 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) read_indexes: ReadIndexes,
     /// The last entry that all replicas store, as the leader sent it.
     pub(crate) leader_held_by_all: Index,
-    /// What this replica knows of its followers while it leads.
-    pub(crate) followers: Followers,
     /// Appended bytes that the node does not count for the next start point yet, and how many are worth one.
     unreported_growth: usize,
     pub(crate) least_reported_growth: usize,
-    pipelines: Pipelines,
-    /// The producers that wait for the end of the backlog.
-    waiting_producers: Vec<Sender<()>>,
-    acknowledged: Option<EarlyAcknowledgement>,
-    /// Term and vote as of the last Ready.
-    pub(crate) ballot: Ballot,
-    /// Raft's hard state, if no queued journal record contains it yet.
-    pub(crate) unqueued_hard_state: Option<HardState>,
-    /// The log has entries that are neither in the journal nor synced.
-    pub(crate) unjournalled: bool,
-    /// Entries were removed since the last Ready. The journal must get the truncation together with the new entries: a
-    /// start that finds only the truncation would remove the new entries, too.
-    pub(crate) has_truncated: bool,
-    /// The journal says, or is about to say, that entries are acknowledged from the page cache of this boot.
-    pub(crate) is_open: bool,
     /// Index of the last applied membership change.
     pub(crate) membership_index: Index,
     /// The Ready that makes it durable that the change is committed.
@@ -217,12 +195,8 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) has_new_manifest: bool,
     pub(crate) config: Arc<TopicConfig>,
     pub(crate) cluster: Arc<Cluster>,
-    /// The term in which the machine was last told that it leads.
-    pub(crate) elected_in: Option<u64>,
     pub(crate) offline: Option<ReplicaError>,
     pub(crate) outcome: Outcome<M::Reply>,
-    /// Effects that wait until their entry is committed.
-    pub(crate) effects: VecDeque<(EntryId, Effect)>,
     /// Published bytes that consumers of committed records cannot read yet.
     pub(crate) unstable: UnstableBytes,
 }
@@ -250,7 +224,7 @@ impl<M: Machine> Replica<M> {
         );
 
         let is_controller = key.topic == crate::base::ids::CONTROLLER;
-        let ballot = Ballot { term: raft.term(), vote: raft.vote() };
+        let durability = Durability::new(&raft.hard_state(), page_cache == PageCache::Open);
         let raft_id = raft.id();
         let log = raft.store().log.handle();
         let reader = raft.store().log.reader();
@@ -265,8 +239,8 @@ impl<M: Machine> Replica<M> {
             folded,
             last_internal: folded.index,
             held: HeldBatches::default(),
-            unpersisted: UnpersistedReadies::default(),
-            stalled: None,
+            durability,
+            leadership: Leadership::default(),
             next_tick: None,
             pace: TickPace::new(folded.index.0),
             waits: Waits::default(),
@@ -274,27 +248,16 @@ impl<M: Machine> Replica<M> {
             registered_deadline: None,
             read_indexes: ReadIndexes::default(),
             leader_held_by_all: Index(0),
-            followers: Followers::default(),
             unreported_growth: 0,
             least_reported_growth: 0,
-            pipelines: Pipelines::default(),
-            waiting_producers: Vec::new(),
-            acknowledged: None,
-            ballot,
-            unqueued_hard_state: None,
-            unjournalled: false,
-            has_truncated: false,
-            is_open: page_cache == PageCache::Open,
             membership_index: Index(0),
             membership_ready: 0,
             rolls: VecDeque::new(),
             has_new_manifest: false,
             config,
             cluster,
-            elected_in: None,
             offline: None,
             outcome: Outcome::default(),
-            effects: VecDeque::new(),
             unstable: UnstableBytes::default(),
         };
         inner.wake();
@@ -367,7 +330,7 @@ impl<M: Machine> Replica<M> {
     /// truncation.
     pub(crate) fn published_index(self: &Arc<Self>) -> Option<Index> {
         self.with_lock(|inner| {
-            let mut publishes = inner.offline.is_none() && inner.stalled.is_none();
+            let mut publishes = inner.offline.is_none() && !inner.durability.is_stalled();
             if planted!(CommitCountsAsImage) {
                 publishes = true;
             }
@@ -438,15 +401,7 @@ impl<M: Machine> Replica<M> {
             }
             replica.log_records_at_risk(inner);
 
-            let mut changes = Vec::new();
-            if let Some(state) = inner.unqueued_hard_state.take() {
-                changes.push(Change::HardState(journal_hard_state(&state)));
-            }
-            if std::mem::take(&mut inner.is_open) {
-                changes.push(Change::Synced);
-            }
-            if !changes.is_empty() {
-                let sync_segments = std::mem::take(&mut inner.unjournalled);
+            if let Some(FlushPlan { changes, sync_segments }) = inner.durability.plan_final_flush() {
                 replica.queue_flush(PendingChanges { changes, sync_segments, ..PendingChanges::default() }, outbox);
             }
         });
@@ -504,6 +459,18 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn trim_for_room(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_log(|storage| storage.trim(below, Index(u64::MAX)))
+    }
+
+    /// Panics if the state of this replica contradicts itself. Call it only while no step runs.
+    pub(crate) fn check_invariants(&self) {
+        let inner = self.inner.lock();
+        // A failure or a panic may have ended a step halfway.
+        if inner.offline.is_some() {
+            return;
+        }
+        let term = inner.raft.term();
+        inner.durability.check_invariants(term);
+        inner.leadership.check_invariants(inner.raft.is_leader().then_some(term), inner.folded.index);
     }
 
     pub(crate) fn context(&self) -> &NodeContext {

@@ -82,15 +82,15 @@ impl<M: Machine> Inner<M> {
     pub(super) fn update_pipelines(&mut self) {
         let raft = &mut self.raft;
         let leads = raft.is_leader() && self.offline.is_none();
-        if !leads || self.pipelines.term != raft.term() {
-            self.pipelines = Pipelines { term: raft.term(), ..Pipelines::default() };
+        if !leads || self.leadership.pipelines().term != raft.term() {
+            *self.leadership.pipelines_mut() = Pipelines { term: raft.term(), ..Pipelines::default() };
         }
         if !leads {
             return;
         }
 
         raft.leave_entries_to_pipelines();
-        let pipelines = &mut self.pipelines.by_follower;
+        let pipelines = &mut self.leadership.pipelines_mut().by_follower;
         for (follower, _) in raft.replicas().filter(|(id, _)| *id != raft.id()) {
             pipelines.entry(follower).or_insert_with(|| Pipeline { must_ask: true, ..Pipeline::default() });
         }
@@ -121,7 +121,7 @@ impl<M: Machine> Inner<M> {
     /// Updates a pipeline after Raft has handled a response.
     pub(super) fn record_response(&mut self, response: &FollowerResponse) {
         let base = self.raft.store().base().index.0;
-        let Some(pipeline) = self.pipelines.by_follower.get_mut(&response.follower) else { return };
+        let Some(pipeline) = self.leadership.pipelines_mut().by_follower.get_mut(&response.follower) else { return };
         let Some(progress) = self.raft.progress(response.follower) else { return };
         let is_probed = progress.state == ProgressState::Probe;
         pipeline.silent_ticks = 0;
@@ -167,7 +167,7 @@ impl<M: Machine> Replica<M> {
     /// Notices followers that are silent or confirm nothing.
     pub(super) fn tick_pipelines(&self, inner: &mut Inner<M>) {
         let committed = inner.raft.committed();
-        let pipelines = &mut inner.pipelines;
+        let pipelines = inner.leadership.pipelines_mut();
         let is_stalled = committed == pipelines.committed && committed < inner.folded.index.0;
         pipelines.ticks_without_commit = if is_stalled { pipelines.ticks_without_commit.saturating_add(1) } else { 0 };
         pipelines.committed = committed;

@@ -204,7 +204,9 @@ impl<M: Machine> Replica<M> {
         for (until, effect) in outcome.effects.drain(..) {
             match until {
                 Until::Appended(_) => self.release_effect(effect, outbox),
-                Until::Committed(wait) | Until::Replicated(wait, _) => inner.effects.push_back((resolve(wait), effect)),
+                Until::Committed(wait) | Until::Replicated(wait, _) => {
+                    inner.leadership.hold_effect(resolve(wait), effect)
+                }
             }
         }
         for (token, until, reply) in outcome.replies.drain(..) {
@@ -262,7 +264,7 @@ impl<M: Machine> Replica<M> {
         if planted!(EffectsBeforeCommit) {
             committed = inner.folded.index;
         }
-        while let Some((entry, effect)) = inner.effects.pop_front_if(|(entry, _)| entry.index <= committed) {
+        while let Some((entry, effect)) = inner.leadership.pop_committed_effect(committed) {
             let store = inner.raft.store();
             if entry.index <= store.base().index || store.log.term_at(entry.index) == Some(entry.term) {
                 self.release_effect(effect, outbox);
@@ -360,7 +362,7 @@ impl<M: Machine> Replica<M> {
         if !inner.is_newly_elected() {
             return;
         }
-        inner.elected_in = Some(inner.raft.term());
+        inner.leadership.begin(inner.raft.term());
         let mut outcome = std::mem::take(&mut inner.outcome);
         let (config, cluster) = inner.environment();
         let leading = inner.leading(clock, &config, &cluster);
@@ -378,7 +380,7 @@ impl<M: Machine> Inner<M> {
         }
         let raft = &self.raft;
         // A leader serves until its term ends. Asking Raft each time would mean a look into the log.
-        let mut serves = raft.is_leader() && (self.elected_in == Some(raft.term()) || raft.has_committed_in_term());
+        let mut serves = raft.is_leader() && (self.leadership.has_begun(raft.term()) || raft.has_committed_in_term());
         if planted!(ServesTooEarly) {
             serves = raft.is_leader();
         }
@@ -410,7 +412,7 @@ impl<M: Machine> Inner<M> {
 
     /// Whether this replica serves in a term that the machine does not know of yet.
     pub(crate) fn is_newly_elected(&self) -> bool {
-        self.why_not_serving().is_none() && self.elected_in != Some(self.raft.term())
+        self.why_not_serving().is_none() && !self.leadership.has_begun(self.raft.term())
     }
 
     /// What the machine sees besides its own state.

@@ -16,7 +16,6 @@ use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RANDOM_TICKS};
 use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
-use crate::replica::replies::Sender;
 use crate::replica::rivals::Rival;
 use crate::replica::slow_disk::is_keep_alive;
 use crate::replica::status::RaftStatus;
@@ -89,7 +88,7 @@ impl<M: Machine> Replica<M> {
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();
-                inner.waiting_producers.retain(Sender::is_awaited);
+                inner.leadership.forget_cancelled_producers();
                 replica.adjust_election_clock(inner, clock.now);
                 let next = inner.raft.successor();
                 inner.raft.tick();
@@ -189,7 +188,7 @@ impl<M: Machine> Replica<M> {
 
         let voters: Vec<i32> = inner.raft.voters().map(|(raft_id, _)| node_of(raft_id)).collect();
         // Over slow links, acknowledged records still arrive. They would be lost with the leadership.
-        let is_urgent = inner.pipelines.ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
+        let is_urgent = inner.leadership.pipelines().ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
         let mut is_cut_off = reports.needs_other_leader(&voters, is_urgent);
         if planted!(StalledLeaderStays) {
             is_cut_off = false;

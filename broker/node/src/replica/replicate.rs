@@ -21,7 +21,7 @@ use crate::replica::{Inner, Replica};
 impl<M: Machine> Replica<M> {
     /// Sends each follower what it may get now. `appended` are the last entries of the log, if they are at hand.
     pub(super) fn replicate(&self, inner: &mut Inner<M>, appended: &[Entry], outbox: &mut dyn Outbox) {
-        if !inner.raft.is_leader() && inner.pipelines.by_follower.is_empty() {
+        if !inner.raft.is_leader() && inner.leadership.pipelines().by_follower.is_empty() {
             return;
         }
         inner.update_pipelines();
@@ -93,7 +93,7 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a follower lacks entries, and nothing but the window may hold them back.
     pub(super) fn wants_entries(&self, inner: &Inner<M>, follower: u64) -> bool {
-        if !inner.is_streaming(follower) || inner.pipelines.by_follower[&follower].is_reading {
+        if !inner.is_streaming(follower) || inner.leadership.pipelines().by_follower[&follower].is_reading {
             return false;
         }
         let readable = inner.raft.store().base().index.0 + 1..=inner.folded.index.0;
@@ -140,7 +140,7 @@ impl<M: Machine> Replica<M> {
         let raft = &inner.raft;
         // Without another follower, a commit also waits for the old entries of this one.
         let is_awaited = inner.next_index(follower) > raft.committed()
-            || inner.pipelines.ticks_without_commit >= UNCONFIRMED_TICKS
+            || inner.leadership.pipelines().ticks_without_commit >= UNCONFIRMED_TICKS
             || raft.successor() == Some(follower);
 
         if self.is_new_replica(inner, follower) {
@@ -149,7 +149,7 @@ impl<M: Machine> Replica<M> {
             Priority::Internal
         } else if is_awaited {
             Priority::Commit
-        } else if inner.followers.is_in_sync(node_of(follower)) {
+        } else if inner.leadership.is_in_sync(node_of(follower)) {
             Priority::InSync
         } else {
             Priority::CatchUp
@@ -248,7 +248,11 @@ impl<M: Machine> WindowUser for Replica<M> {
 
 impl<M: Machine> Inner<M> {
     pub(super) fn pipeline(&mut self, follower: u64) -> &mut Pipeline {
-        self.pipelines.by_follower.get_mut(&follower).expect("a leader has a pipeline for each follower")
+        self.leadership
+            .pipelines_mut()
+            .by_follower
+            .get_mut(&follower)
+            .expect("a leader has a pipeline for each follower")
     }
 
     /// The first entry that a follower was not sent.
@@ -258,7 +262,7 @@ impl<M: Machine> Inner<M> {
 
     /// Whether this replica leads, and expects a follower to take its next entries.
     pub(super) fn is_streaming(&self, follower: u64) -> bool {
-        self.pipelines.by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
+        self.leadership.pipelines().by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
             && self.raft.progress(follower).is_some_and(|progress| progress.state == ProgressState::Replicate)
     }
 
@@ -266,11 +270,11 @@ impl<M: Machine> Inner<M> {
     fn expects_entries(&self, follower: u64) -> bool {
         self.is_streaming(follower)
             && self.next_index(follower) <= self.folded.index.0
-            && self.followers.is_in_sync(node_of(follower))
+            && self.leadership.is_in_sync(node_of(follower))
     }
 
     fn follower_after(&self, raft_id: u64) -> Option<u64> {
-        let mut later = self.pipelines.by_follower.range((Bound::Excluded(raft_id), Bound::Unbounded));
+        let mut later = self.leadership.pipelines().by_follower.range((Bound::Excluded(raft_id), Bound::Unbounded));
         later.next().map(|(follower, _)| *follower)
     }
 }

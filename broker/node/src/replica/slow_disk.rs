@@ -47,7 +47,7 @@ impl<M: Machine> Replica<M> {
             return;
         }
         let Some(response) = held.iter().find(|message| is_heartbeat_response(message)) else { return };
-        if !inner.unpersisted.messages().any(is_heartbeat_response) {
+        if !inner.durability.unpersisted().messages().any(is_heartbeat_response) {
             return;
         }
 

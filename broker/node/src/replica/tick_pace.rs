@@ -66,7 +66,7 @@ impl<M: Machine> Replica<M> {
         let silent_ticks = inner.pace.silent_ticks.max(raft.election_ticks() as u64);
         silent_ticks < RARE_TICKS
             && raft.persisted() >= earlier_end
-            && !inner.unpersisted.has_new_vote()
+            && !inner.durability.unpersisted().has_new_vote()
             && raft.leader().is_some_and(|leader| self.context().heartbeats.is_alive(node_of(leader)))
     }
 }

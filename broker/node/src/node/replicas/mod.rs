@@ -39,6 +39,9 @@ impl<M: Machine> ReplicaTable<M> {
     fn check_invariants(&self) {
         let table = self.0.read();
         table.check_invariants(|replica| replica.key().partition_id());
+        for replica in table.values() {
+            replica.check_invariants();
+        }
     }
 }
 
@@ -232,8 +235,9 @@ impl HostedReplicas {
         }
     }
 
-    /// Panics if a replica is stored under another partition, or the early messages exceed their limits.
+    /// Panics if a replica breaks its invariants or is stored under another partition, or too many early messages wait.
     pub(crate) fn check_invariants(&self) {
+        self.controller.check_invariants();
         self.data.check_invariants();
         self.groups.check_invariants();
         self.txns.check_invariants();
