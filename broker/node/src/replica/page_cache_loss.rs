@@ -30,27 +30,57 @@ use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::term_number;
 use crate::replica::{PageCache, Replica};
 
-/// Why a replica withdraws that was chosen to continue alone.
-pub(crate) const LACKS_ENTRIES: &str =
-    "this replica had the longest log, but has lost entries since: its page cache is gone too, or its log is damaged";
+/// Why a replica stops voting and has its log reported to the controller.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum WithdrawalReason {
+    /// This replica's host has lost its page cache, and with it acknowledged records.
+    LostPageCache,
+    /// Most replicas have lost their page cache, so the controller compares the logs of all.
+    MajorityLostPageCache,
+    /// The controller chose this replica to continue alone, but its log has become shorter since.
+    LacksEntries,
+    /// An operator chose this replica's log to continue alone. A new replica takes the log over.
+    ChosenByOperator,
+}
 
-/// Why a replica withdraws that an operator chose to continue alone: a new replica takes over its log.
-const CHOSEN_BY_OPERATOR: &str =
-    "an operator chose this replica to continue alone; a new replica is taking over its log";
+impl WithdrawalReason {
+    /// Returns the text that operators see as the reason why the replica is offline.
+    fn message(self) -> &'static str {
+        match self {
+            Self::LostPageCache => {
+                "a power failure took the page cache and with it acknowledged records (flush.mode=os)"
+            }
+            Self::MajorityLostPageCache => {
+                "most replicas have lost their page cache (flush.mode=os); looking for the longest log"
+            }
+            Self::LacksEntries => {
+                "this replica had the longest log, but has lost entries since: its page cache is gone too, or its log \
+                 is damaged"
+            }
+            Self::ChosenByOperator => {
+                "an operator chose this replica to continue alone; a new replica is taking over its log"
+            }
+        }
+    }
+}
 
 /// Returns why a replica has to withdraw, if it has to.
-pub(crate) fn withdrawal_reason(partition: &Partition, raft_id: u64, page_cache: PageCache) -> Option<&'static str> {
+pub(crate) fn withdrawal_reason(
+    partition: &Partition,
+    raft_id: u64,
+    page_cache: PageCache,
+) -> Option<WithdrawalReason> {
     if partition.recovers_from == raft_id {
-        return Some(CHOSEN_BY_OPERATOR);
+        return Some(WithdrawalReason::ChosenByOperator);
     }
     let has_others = partition.replicas.len() + partition.leaving.len() > 1;
     if planted!(LossNotNoticed) {
         return None;
     }
     if partition.lacks_majority() {
-        Some("most replicas have lost their page cache (flush.mode=os); looking for the longest log")
+        Some(WithdrawalReason::MajorityLostPageCache)
     } else if page_cache == PageCache::Lost && has_others {
-        Some("a power failure took the page cache and with it acknowledged records (flush.mode=os)")
+        Some(WithdrawalReason::LostPageCache)
     } else {
         None
     }
@@ -59,12 +89,12 @@ pub(crate) fn withdrawal_reason(partition: &Partition, raft_id: u64, page_cache:
 impl<M: Machine> Replica<M> {
     /// Stops voting and serving, and has the node report to the controller where the log ends. If the replica was
     /// offline before, its log cannot be trusted, unless an operator has chosen it in a conflict.
-    pub(crate) fn withdraw(self: &Arc<Self>, reason: &str, outbox: &mut dyn Outbox) {
+    pub(crate) fn withdraw(self: &Arc<Self>, reason: WithdrawalReason, outbox: &mut dyn Outbox) {
         self.with_lock(|inner| {
             let last = if inner.offline.is_none() {
-                self.go_offline(inner, ReplicaError::Offline { reason: reason.to_owned() }, outbox);
+                self.go_offline(inner, ReplicaError::Offline { reason: reason.message().to_owned() }, outbox);
                 inner.folded
-            } else if reason != CHOSEN_BY_OPERATOR {
+            } else if reason != WithdrawalReason::ChosenByOperator {
                 EntryId::default()
             } else if self.context().progress.has_conflict(self.raft_id()) {
                 inner.folded

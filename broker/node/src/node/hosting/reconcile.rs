@@ -35,7 +35,8 @@ use crate::node::replicas::HostedMachine;
 use crate::replica::open::{
     Environment, StartState, build_replica, catch_panic, first_snapshot, first_snapshot_at, new_log,
 };
-use crate::replica::{PageCache, Replica, page_cache_loss};
+use crate::replica::page_cache_loss::{self, WithdrawalReason};
+use crate::replica::{PageCache, Replica};
 
 /// The logs that a start found in the store.
 pub(crate) struct RecoveredLogs {
@@ -359,7 +360,7 @@ fn create_replica<M: HostedMachine>(
 
     let mut withdrawal = page_cache_loss::withdrawal_reason(partition, raft_id, start.page_cache);
     if withdrawal.is_none() && lacks_entries {
-        withdrawal = Some(page_cache_loss::LACKS_ENTRIES);
+        withdrawal = Some(WithdrawalReason::LacksEntries);
     }
     if start.page_cache == PageCache::Lost && withdrawal.is_none() {
         let message = "the host has restarted or the disk was moved: acknowledged records after this offset that were only in the page cache (flush.mode=os) are lost";
