@@ -21,7 +21,7 @@ pub enum ReplicaError {
         /// What failed.
         reason: String,
     },
-    /// The journal is on a disk of its own, which has no room for its next file.
+    /// The journal is on a disk of its own, which has no space for its next file.
     #[error("the disk of the journal is full: make room in log.journal.dir; deleting records does not help")]
     JournalFull,
     /// The disk has less free space than `log.free.space.floor.bytes`.

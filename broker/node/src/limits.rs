@@ -46,7 +46,7 @@ pub const LONGEST_ROUND_TRIP_TICKS: usize = 20;
 /// Most reads for one follower under a replica's lock. Their confirmations lead to the next ones.
 pub const READS_PER_STEP: usize = 2;
 
-/// A follower that has not responded for so many ticks loses its room in the window.
+/// A follower that has not responded for so many ticks loses its share of the window.
 pub const SILENT_FOLLOWER_TICKS: u32 = 30;
 
 /// Entries that are not confirmed or committed within so many ticks are late.
@@ -58,36 +58,36 @@ pub const CAUGHT_UP_TICKS: usize = 60;
 /// A follower learns of each commit at once for so many of its ticks after a fetch has waited there.
 pub const CONSUMER_TICKS: u32 = 100;
 
-/// The size of a test of a link: more than a jumbo frame.
-pub const LINK_TEST_BYTES: usize = 10_000;
+/// The size of a probe of a link: more than a jumbo frame.
+pub const LINK_PROBE_BYTES: usize = 10_000;
 
-/// Minimum number of ticks between two tests of a link.
-pub const LINK_TEST_TICKS: u32 = 10;
+/// Minimum number of ticks between two probes of a link.
+pub const LINK_PROBE_TICKS: u32 = 10;
 
-/// The largest test by which a node shows what its links can do.
-pub const LARGEST_LINK_TEST_BYTES: usize = 4 << 20;
+/// The largest probe by which a node shows what its links can do.
+pub const LARGEST_LINK_PROBE_BYTES: usize = 4 << 20;
 
-/// Least ticks between two larger tests, or two of any size while the link delivers other bytes. Those in between are empty.
-pub const PADDED_TEST_TICKS: u32 = 100;
+/// Least ticks between two larger probes, or two of any size while the link delivers other bytes. Those in between are empty.
+pub const PADDED_PROBE_TICKS: u32 = 100;
 
-/// A link that delivers no byte for so many ticks of a test is stalled.
+/// A link that delivers no byte for so many ticks of a probe is stalled.
 pub const STALLED_LINK_TICKS: u32 = 60;
 
-/// A node acts on a broken link after so many ticks. By then the others have tested their own.
+/// A node acts on a broken link after so many ticks. By then the others have probed their own.
 pub const BROKEN_LINK_TICKS: u32 = 80;
 
 /// Most connections for records to a node.
 pub const APPEND_LANES: usize = 8;
 
 /// Number of recent ticks over which the throughput and latency of nodes are compared.
-pub const PACE_TICKS: usize = 30;
+pub const THROUGHPUT_TICKS: usize = 30;
 
 /// A disk counts as slow for this long after the last comparison that showed it.
 pub const SLOW_DISK_NAMED_MS: u64 = 5000;
 
 /// A node's links count as slow for this long after the last comparison that showed it. Links may be compared only once
-/// per link test.
-pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_TEST_TICKS as u64 * RAFT_TICK_MS;
+/// per link probe.
+pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_PROBE_TICKS as u64 * RAFT_TICK_MS;
 
 /// A node reports for this long that it has lacked the memory for a message. The sender repeats it in much less time.
 pub const MISSING_MEMORY_NAMED_MS: u64 = 15_000;
@@ -96,11 +96,11 @@ pub const MISSING_MEMORY_NAMED_MS: u64 = 15_000;
 pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;
 
 /// A node that was demoted for the first time leads again after it has been healthy for this long.
-pub const FIRST_SET_ASIDE_MS: u64 = 15_000;
+pub const FIRST_DEMOTION_MS: u64 = 15_000;
 
 /// Longest time for which a repeatedly demoted node must be healthy before it leads again. Earlier demotions are
 /// forgotten once it has led for this long.
-pub const LONGEST_SET_ASIDE_MS: u64 = 960_000;
+pub const LONGEST_DEMOTION_MS: u64 = 960_000;
 
 /// Frames without entries are dropped while so many bytes wait for their connection.
 pub const PEER_QUEUE_BYTES: usize = 2 * LARGEST_PEER_WINDOW_BYTES as usize;
@@ -253,17 +253,17 @@ pub const FOLLOWER_RESERVE_BYTES: u64 = 64 << 20;
 pub const DISK_SHARES: u64 = 5;
 
 /// Free bytes that the disk needs before retention, a trim or compaction rolls a segment, since the next segment needs
-/// room.
+/// space.
 pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 
 /// Largest number of bytes that a newly rolled segment uses until old files are deleted: its first frame, an index, a
 /// snapshot and their journal records.
 pub const NEW_SEGMENT_BYTES: u64 = 64 << 10;
 
-/// The active segment of a compacted partition is sealed for lack of room only if it has so many bytes.
+/// The active segment of a compacted partition is sealed for lack of space only if it has so many bytes.
 pub const COMPACTION_ROLL_BYTES: u64 = 256 << 10;
 
-/// While a compacted partition still takes records, its active segment is sealed for lack of room only if it holds at
+/// While a compacted partition still takes records, its active segment is sealed for lack of space only if it holds at
 /// least the log's size divided by this number, because each pass reads the whole log.
 pub const COMPACTION_ROLL_PART: u64 = 10;
 
@@ -331,7 +331,7 @@ pub const CHECK_JOBS: usize = 8;
 pub const CHECKED_OBJECTS: usize = 8;
 /// A tiered file is deleted only if its object was seen this long ago at most.
 pub const OBJECT_CHECK_MS: u64 = 5000;
-/// How long a disk that is short of room waits for a fresh check of an object, before an older check counts.
+/// How long a disk that is short of space waits for a fresh check of an object, before an older check counts.
 pub const URGENT_CHECK_MS: u64 = 3000;
 /// How long a segment transfer waits for the checks of a replica's objects, counted from the last successful check.
 pub const TRANSFER_CHECK_MS: u64 = 60_000;
@@ -397,7 +397,7 @@ pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
 pub const OWNER_DOUBT_MS: u64 = 10_000;
 /// Tiered segments are deleted early while the free space is below twice the floor, and a tenth of the disk up to this.
 pub const SPARE_DISK_BYTES: u64 = 2 << 30;
-/// An active segment of a tiered partition is sealed for lack of room only if it has so many bytes.
+/// An active segment of a tiered partition is sealed for lack of space only if it has so many bytes.
 pub const EARLY_ROLL_BYTES: u64 = 4 << 20;
 
 /// The share of a prefix's limit that all nodes together may admit without measuring.

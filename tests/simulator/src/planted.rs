@@ -178,9 +178,9 @@ const OF_SLOWNESS: &[(Bug, &str)] = &[
     (Bug::Node(node::Bug::BacklogAcknowledged), "slowness::a_planned_stop"),
     (Bug::Node(node::Bug::StalledLeaderStays), "slowness::a_leader_whose_large"),
     (Bug::Node(node::Bug::SlowDiskLeads), "slowness::a_slow_disk"),
-    (Bug::Node(node::Bug::SetAsideNeverLonger), "slowness::a_slow_disk"),
+    (Bug::Node(node::Bug::DemotionNeverLonger), "slowness::a_slow_disk"),
     (Bug::Node(node::Bug::AllSlowCountsAsOneSlow), "slowness::no_leadership"),
-    (Bug::Node(node::Bug::DeafNodeServes), "slowness::a_node_that_hears"),
+    (Bug::Node(node::Bug::SendOnlyNodeServes), "slowness::a_node_that_hears"),
     (Bug::Node(node::Bug::CutLinkIgnored), "slowness::the_third_node"),
 ];
 

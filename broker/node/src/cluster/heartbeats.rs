@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::limits::{
     ABANDONED_MS, HEARTBEAT_MS, HEARTBEATS_AT_A_TIME, PROBE_MS, SILENCE_MS, SLOWEST_HEARTBEAT_MS, STABLE_MS,
 };
-use crate::peer::frame::{DiskRoom, Heartbeat};
+use crate::peer::frame::{DiskSpace, Heartbeat};
 
 #[derive(Default)]
 struct PeerState {
@@ -33,7 +33,7 @@ struct PeerState {
     is_stopping: bool,
     /// The node says that it is drained or leaving.
     is_inactive: bool,
-    room: DiskRoom,
+    disk_space: DiskSpace,
     /// When the node last said that its disk is full.
     full_at: Option<Monotonic>,
     follower_rate: Option<u64>,
@@ -78,7 +78,7 @@ impl PeerState {
     }
 
     fn is_exhausted(&self) -> bool {
-        self.is_alive && self.room == DiskRoom::Exhausted
+        self.is_alive && self.disk_space == DiskSpace::Exhausted
     }
 }
 
@@ -159,8 +159,8 @@ impl Heartbeats {
         peer.is_stopping = heartbeat.is_stopping;
         peer.is_inactive = heartbeat.is_inactive;
         peer.follower_rate = heartbeat.follower_rate;
-        peer.room = heartbeat.room();
-        if peer.room != DiskRoom::Enough {
+        peer.disk_space = heartbeat.disk_space();
+        if peer.disk_space != DiskSpace::Enough {
             peer.full_at = Some(now);
         }
         Some(news)
@@ -242,7 +242,7 @@ impl Heartbeats {
 
     /// Whether the node's last heartbeat said that its disk is below its floor of free space.
     pub(crate) fn is_full(&self, node_id: i32) -> bool {
-        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.room != DiskRoom::Enough)
+        self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.disk_space != DiskSpace::Enough)
     }
 
     /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its floor.
@@ -250,7 +250,7 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::was_full_lately)
     }
 
-    /// The nodes whose disks have no room even for followers; `None` if there are none.
+    /// The nodes whose disks have no space even for followers; `None` if there are none.
     pub(crate) fn exhausted_nodes(&self) -> Option<Vec<i32>> {
         if !self.is_any_exhausted.load(Ordering::Relaxed) {
             return None;

@@ -10,7 +10,7 @@ use crate::peer::reports::NodeReport;
 pub(crate) struct Reports {
     node_id: i32,
     table: RwLock<ReportTable>,
-    /// Whether this node is set aside or has a stalled link, so that the tick of a replica need not take the lock.
+    /// Whether this node is demoted or has a stalled link, so that the tick of a replica need not take the lock.
     has_own_trouble: AtomicBool,
 }
 
@@ -33,7 +33,7 @@ impl Reports {
 
     pub(crate) fn set(&self, node_id: i32, report: NodeReport) {
         if node_id == self.node_id {
-            self.has_own_trouble.store(report.is_set_aside || !report.stalled.is_empty(), Ordering::Relaxed);
+            self.has_own_trouble.store(report.is_demoted || !report.stalled.is_empty(), Ordering::Relaxed);
         }
         self.table.write().0.insert(node_id, report);
     }
@@ -47,8 +47,8 @@ impl Reports {
         self.has_own_trouble.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn is_set_aside(&self, node_id: i32) -> bool {
-        self.table().0.get(&node_id).is_some_and(|report| report.is_set_aside)
+    pub(crate) fn is_demoted(&self, node_id: i32) -> bool {
+        self.table().0.get(&node_id).is_some_and(|report| report.is_demoted)
     }
 
     /// Whether the entries of this node reach no majority of these voters, while another of them has one without this node. If

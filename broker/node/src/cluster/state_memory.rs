@@ -161,7 +161,7 @@ impl StateMemory {
         }
 
         let short_node = match reserve(bytes) {
-            Ok(reserved) => match self.peer_without_room(bytes, gets_entry) {
+            Ok(reserved) => match self.peer_without_memory(bytes, gets_entry) {
                 Some(node_id) => node_id,
                 None => return Ok(reserved),
             },
@@ -191,7 +191,7 @@ impl StateMemory {
     }
 
     /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
-    fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
+    fn peer_without_memory(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
         let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
         for (node_id, report) in self.peers.read().iter() {
             let Some(free_bytes) = report.free_bytes else { continue };

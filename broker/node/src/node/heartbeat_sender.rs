@@ -52,7 +52,7 @@ impl HeartbeatSender<'_> {
 
     pub(super) fn heartbeat(&self) -> Heartbeat {
         Heartbeat {
-            room: full_disks::disk_room(&self.local.store).into(),
+            disk_space: full_disks::disk_space(&self.local.store).into(),
             disk_share: self.disk_shares.offered_share(self.local),
             follower_rate: copy_rates::fixed_follower_rate(self.local),
             incarnation: self.local.context.heartbeats.incarnation,

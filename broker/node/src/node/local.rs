@@ -81,8 +81,8 @@ impl LocalNode {
     }
 
     /// Whether a node should lead nothing that another one can lead, because its disk or its links are bad, or were so lately.
-    pub(crate) fn is_set_aside(&self, node_id: i32) -> bool {
-        self.context.reports.is_set_aside(node_id)
+    pub(crate) fn is_demoted(&self, node_id: i32) -> bool {
+        self.context.reports.is_demoted(node_id)
     }
 
     /// This node's HOST:PORT for other nodes, if it has one.

@@ -344,7 +344,7 @@ impl Node {
         Some(NodeError::Controller { reason: format!("{offline}. {COPY_CONTROLLER_LOG}") })
     }
 
-    /// Transfers all leaderships to other nodes, preferably to those that have room and have been alive for a while.
+    /// Transfers all leaderships to other nodes, preferably to those that have space and have been alive for a while.
     /// Returns whether some are left.
     pub fn transfer_all_leaderships(&self, outbox: &mut dyn Outbox) -> bool {
         if !self.local.context.is_stopping.swap(true, Ordering::AcqRel) {
@@ -423,7 +423,7 @@ impl Node {
         self.leader_balance.note_handover(&self.local, &image, is_unfit);
         self.stuck_disks.check_handover(&self.local, &image);
         // Several tasks below take the controller's lock. A node with a slow disk has to go on handing over meanwhile.
-        if self.local.is_set_aside(self.local.node_id()) && self.local.controller().is_blocked() {
+        if self.local.is_demoted(self.local.node_id()) && self.local.controller().is_blocked() {
             return fitness::shed_leaderships(&self.local, &self.clock_check, &image, outbox);
         }
 
@@ -1088,7 +1088,7 @@ impl Node {
 
     /// Whether a node should lead nothing that another one can lead, because its disk or its links are bad, or were so lately.
     pub fn is_set_aside(&self, node_id: i32) -> bool {
-        self.local.is_set_aside(node_id)
+        self.local.is_demoted(node_id)
     }
 
     /// Bytes appended and not yet flushed.
@@ -1251,9 +1251,9 @@ impl Node {
         full_disks::is_retention_urgent(&self.local)
     }
 
-    /// Returns why a partition that is led here has no room for records, if it has none.
+    /// Returns why a partition that is led here has no space for records, if it has none.
     pub fn why_no_room(&self, key: &ReplicaKey) -> Option<String> {
-        full_disks::why_no_room(&self.local, key)
+        full_disks::why_no_space(&self.local, key)
     }
 
     /// Asks all brokers that are alive. Each lists all its replicas, or only those of partitions that are moving.

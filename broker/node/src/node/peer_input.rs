@@ -62,11 +62,11 @@ impl PeerInput<'_> {
                     queue.window.serve(outbox);
                 }
             }
-            PeerMessage::LinkTest(test) => {
+            PeerMessage::LinkProbe(probe) => {
                 if let Some(queue) = self.local.peer_queue(from)
-                    && let Some(arrivals) = queue.arrivals(test.lane)
+                    && let Some(arrivals) = queue.arrivals(probe.lane)
                 {
-                    arrivals.record_test(&test);
+                    arrivals.record_probe(&probe);
                     self.heartbeat_sender.send_extra(from, self.heartbeat_sender.heartbeat(), clock, outbox);
                 }
             }
@@ -95,8 +95,8 @@ impl PeerInput<'_> {
     /// only say whether the process hears any node. What a copy says about data directories would stop the real nodes.
     pub(super) fn receive_one_way(&self, from: i32, frame: Bytes, clock: Clock) -> Result<(), PeerFrameError> {
         if let PeerMessage::Heartbeat(heartbeat) = PeerMessage::decode(frame)? {
-            let is_deaf = heartbeat.report.as_ref().is_some_and(|report| report.is_deaf);
-            self.send_only_nodes.set(from, is_deaf, clock.now);
+            let is_send_only = heartbeat.report.as_ref().is_some_and(|report| report.is_send_only);
+            self.send_only_nodes.set(from, is_send_only, clock.now);
         }
         Ok(())
     }
@@ -175,9 +175,9 @@ impl PeerInput<'_> {
             return;
         }
 
-        let is_deaf = heartbeat.report.as_ref().is_some_and(|report| report.is_deaf);
-        self.send_only_nodes.set(from, is_deaf, clock.now);
-        if is_deaf {
+        let is_send_only = heartbeat.report.as_ref().is_some_and(|report| report.is_send_only);
+        self.send_only_nodes.set(from, is_send_only, clock.now);
+        if is_send_only {
             if self.local.context.heartbeats.mark_lost(from).is_some() {
                 tracing::warn!(node_id = from, "another node receives no heartbeats; its partitions elect new leaders");
                 peer_loss::node_lost(self.local, self.disk_shares, from, clock, outbox);

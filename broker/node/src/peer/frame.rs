@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
-use crate::peer::reports::{ClockReport, LinkReport, LinkTest, MemoryReport, NodeReport};
+use crate::peer::reports::{ClockReport, LinkProbe, LinkReport, MemoryReport, NodeReport};
 
 /// Size of the length field, which does not count itself.
 pub const LENGTH_BYTES: usize = 4;
@@ -114,7 +114,7 @@ pub enum PeerMessage {
     /// The partitions that the sender leads.
     Leaders(LeaderAnnouncement),
     /// Shows whether large frames arrive. Only nodes that send a [`NodeReport`] know it.
-    LinkTest(LinkTest),
+    LinkProbe(LinkProbe),
 }
 
 /// The leader of an idle Raft group lets a follower hibernate. The follower has the whole log, which is committed.
@@ -187,9 +187,9 @@ pub struct Heartbeat {
     /// The sender wants a heartbeat at once.
     #[prost(bool, tag = "7")]
     pub asks_for_heartbeat: bool,
-    /// How much room the sender's disk has. Older releases ignore this and the next field, and need no feature level for that.
-    #[prost(enumeration = "DiskRoom", tag = "8")]
-    pub room: i32,
+    /// How much space the sender's disk has. Older releases ignore this and the next field, and need no feature level for that.
+    #[prost(enumeration = "DiskSpace", tag = "8")]
+    pub disk_space: i32,
     /// The `follower.replication.throttled.rate` that the sender was started with.
     #[prost(uint64, optional, tag = "9")]
     pub follower_rate: Option<u64>,
@@ -242,10 +242,10 @@ pub struct DelayReport {
     pub(crate) flush_wait_ms: u64,
 }
 
-/// How much room a node's disk has.
+/// How much space a node's disk has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, prost::Enumeration)]
 #[repr(i32)]
-pub enum DiskRoom {
+pub enum DiskSpace {
     /// The disk's free space is above its floor.
     Enough = 0,
     /// The disk's free space is below its floor: the node's leaders reject records.
@@ -307,7 +307,7 @@ enum Body {
     #[prost(message, tag = "5")]
     TransferNeeded(TransferNeeded),
     #[prost(message, tag = "6")]
-    LinkTest(LinkTest),
+    LinkProbe(LinkProbe),
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -366,7 +366,7 @@ impl PeerMessage {
             Self::Hibernate(rest) => Body::Hibernate(rest.clone()),
             Self::TransferNeeded(behind) => Body::TransferNeeded(behind.clone()),
             Self::Heartbeat(heartbeat) => Body::Heartbeat(Heartbeat::clone(heartbeat)),
-            Self::LinkTest(test) => Body::LinkTest(test.clone()),
+            Self::LinkProbe(probe) => Body::LinkProbe(probe.clone()),
             Self::Leaders(leaders) => Body::Leaders(leaders.clone()),
         };
         Frame::new(body, &[])
@@ -384,7 +384,7 @@ impl PeerMessage {
             Body::Hibernate(rest) => Ok(Self::Hibernate(rest)),
             Body::TransferNeeded(behind) => Ok(Self::TransferNeeded(behind)),
             Body::Heartbeat(heartbeat) => Ok(Self::Heartbeat(Box::new(heartbeat))),
-            Body::LinkTest(test) => Ok(Self::LinkTest(test)),
+            Body::LinkProbe(probe) => Ok(Self::LinkProbe(probe)),
             Body::Leaders(leaders) => Ok(Self::Leaders(leaders)),
         }
     }

@@ -1,18 +1,18 @@
 //! Finds out whether a connection for entries delivers, and how long it takes.
 //!
-//! In doubt, a *test* is sent behind the entries. The connection is *stalled* if the node has then received nothing for seconds, and
-//! stays so until a test arrives. A slow link keeps delivering bytes, and behind a slow disk the test arrives at once.
+//! In doubt, a *probe* is sent behind the entries. The connection is *stalled* if the node has then received nothing for seconds, and
+//! stays so until a probe arrives. A slow link keeps delivering bytes, and behind a slow disk the probe arrives at once.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-use crate::limits::{LINK_TEST_BYTES, LINK_TEST_TICKS, PADDED_TEST_TICKS, STALLED_LINK_TICKS};
-use crate::peer::reports::{LinkReport, LinkTest};
+use crate::limits::{LINK_PROBE_BYTES, LINK_PROBE_TICKS, PADDED_PROBE_TICKS, STALLED_LINK_TICKS};
+use crate::peer::reports::{LinkProbe, LinkReport};
 
-/// Number of link tests in a series, each twice as large as the last. A series ends early if a test takes more than
+/// Number of link probes in a series, each twice as large as the last. A series ends early if a probe takes more than
 /// `PROMPT_TICKS`.
-const SERIES_TESTS: u32 = 5;
+const SERIES_PROBES: u32 = 5;
 const PROMPT_TICKS: u32 = 2;
 
 /// The receiving end.
@@ -20,7 +20,7 @@ const PROMPT_TICKS: u32 = 2;
 pub struct Arrivals {
     bytes: AtomicU64,
     handlers: AtomicUsize,
-    last_test: AtomicU64,
+    last_probe: AtomicU64,
 }
 
 /// Marks the receiver as busy until it is dropped, which also happens when the task of its connection is cancelled.
@@ -36,18 +36,18 @@ pub(crate) struct LinkWatch {
 
 #[derive(Default)]
 struct WatchState {
-    /// The size of the next test, if one is wanted.
+    /// The size of the next probe, if one is wanted.
     wanted_bytes: Option<usize>,
-    /// The sizes of a series of growing tests that are left, the next one last.
+    /// The sizes of a series of growing probes that are left, the next one last.
     series: Vec<usize>,
-    tests: u64,
-    /// The number of the test that has not arrived yet.
-    running_test: Option<u64>,
-    /// For how long the node has received nothing, at most since the last test began.
+    probes: u64,
+    /// The number of the probe that has not arrived yet.
+    running_probe: Option<u64>,
+    /// For how long the node has received nothing, at most since the last probe began.
     quiet_ticks: u32,
-    /// For how long the running test has been on its way, while the node was ready to read it.
+    /// For how long the running probe has been on its way, while the node was ready to read it.
     waited_ticks: u32,
-    /// Ticks until the next test may be sent or repeated. `unpadded_ticks` counts until a test may have its wanted
+    /// Ticks until the next probe may be sent or repeated. `unpadded_ticks` counts until a probe may have its wanted
     /// size.
     pause_ticks: u32,
     unpadded_ticks: u32,
@@ -71,15 +71,15 @@ impl Arrivals {
         BusyReceiver(self)
     }
 
-    pub(crate) fn record_test(&self, test: &LinkTest) {
-        self.last_test.store(test.number, Ordering::Relaxed);
+    pub(crate) fn record_probe(&self, probe: &LinkProbe) {
+        self.last_probe.store(probe.number, Ordering::Relaxed);
     }
 
     pub(crate) fn report(&self) -> LinkReport {
         LinkReport {
             received_bytes: self.bytes.load(Ordering::Relaxed),
             is_busy: self.handlers.load(Ordering::Relaxed) > 0,
-            last_test: self.last_test.load(Ordering::Relaxed),
+            last_probe: self.last_probe.load(Ordering::Relaxed),
         }
     }
 }
@@ -91,19 +91,19 @@ impl Drop for BusyReceiver<'_> {
 }
 
 impl LinkWatch {
-    /// Requests a test of the connection with at least `bytes` bytes, to be sent soon.
+    /// Requests a probe of the connection with at least `bytes` bytes, to be sent soon.
     pub(crate) fn suspect(&self, bytes: usize) {
         let mut state = self.state.lock();
         state.wanted_bytes = state.wanted_bytes.max(Some(bytes));
     }
 
-    /// Begins a series of tests that grow to `largest_bytes` while they arrive promptly. A single large test would hold
+    /// Begins a series of probes that grow to `largest_bytes` while they arrive promptly. A single large probe would hold
     /// up the entries on a narrow link.
     pub(crate) fn begin_series(&self, largest_bytes: usize) {
         let mut state = self.state.lock();
         if state.unpadded_ticks == 0 {
-            state.unpadded_ticks = PADDED_TEST_TICKS;
-            state.series = (0..SERIES_TESTS).map(|halvings| largest_bytes >> halvings).collect();
+            state.unpadded_ticks = PADDED_PROBE_TICKS;
+            state.series = (0..SERIES_PROBES).map(|halvings| largest_bytes >> halvings).collect();
         }
     }
 
@@ -112,7 +112,7 @@ impl LinkWatch {
         self.is_stalled() && self.state.lock().quiet_ticks >= STALLED_LINK_TICKS
     }
 
-    /// Returns the bytes that have arrived since the last call, and the ticks for which the running test has not. No entries wait
+    /// Returns the bytes that have arrived since the last call, and the ticks for which the running probe has not. No entries wait
     /// on a stalled connection.
     pub(crate) fn take_progress(&self) -> (u64, u32) {
         let mut state = self.state.lock();
@@ -127,15 +127,15 @@ impl LinkWatch {
     /// Takes what a heartbeat of the node says.
     pub(crate) fn receive(&self, report: Option<LinkReport>) {
         let mut state = self.state.lock();
-        if report.is_none_or(|report| state.running_test == Some(report.last_test)) {
+        if report.is_none_or(|report| state.running_probe == Some(report.last_probe)) {
             if state.waited_ticks > PROMPT_TICKS {
                 state.series.clear();
             }
-            // While tests are late, each one follows the last at once. So they show how long entries wait.
+            // While probes are late, each one follows the last at once. So they show how long entries wait.
             if std::mem::take(&mut state.waited_ticks) > 0 || !state.series.is_empty() {
                 state.pause_ticks = 0;
             }
-            state.running_test = None;
+            state.running_probe = None;
             self.is_stalled.store(false, Ordering::Relaxed);
         }
 
@@ -151,14 +151,14 @@ impl LinkWatch {
         }
     }
 
-    /// Returns the number and the size of a test if one is due. Call it only while heartbeats pass in both directions.
+    /// Returns the number and the size of a probe if one is due. Call it only while heartbeats pass in both directions.
     pub(crate) fn tick(&self, incarnation: u64) -> Option<(u64, usize)> {
         let mut state = self.state.lock();
         state.report?;
         state.quiet_ticks = state.quiet_ticks.saturating_add(1);
         state.pause_ticks = state.pause_ticks.saturating_sub(1);
         state.unpadded_ticks = state.unpadded_ticks.saturating_sub(1);
-        if state.running_test.is_some() {
+        if state.running_probe.is_some() {
             state.waited_ticks = state.waited_ticks.saturating_add(1);
             self.is_stalled.fetch_or(state.quiet_ticks >= STALLED_LINK_TICKS, Ordering::Relaxed);
         }
@@ -166,25 +166,25 @@ impl LinkWatch {
             return None;
         }
 
-        // A connection that delivers bytes is most likely just slow, and large tests would take from its rate.
-        let may_lose_large_packets = self.is_stalled() || state.quiet_ticks >= LINK_TEST_TICKS;
-        let mut bytes = if may_lose_large_packets { LINK_TEST_BYTES } else { 0 };
-        if state.running_test.is_none() {
+        // A connection that delivers bytes is most likely just slow, and large probes would take from its rate.
+        let may_lose_large_packets = self.is_stalled() || state.quiet_ticks >= LINK_PROBE_TICKS;
+        let mut bytes = if may_lose_large_packets { LINK_PROBE_BYTES } else { 0 };
+        if state.running_probe.is_none() {
             if let Some(next_bytes) = state.series.pop() {
                 bytes = bytes.max(next_bytes);
             } else {
                 let wanted_bytes = state.wanted_bytes.take()?;
                 if state.unpadded_ticks == 0 {
-                    state.unpadded_ticks = PADDED_TEST_TICKS;
+                    state.unpadded_ticks = PADDED_PROBE_TICKS;
                     bytes = wanted_bytes;
                 }
             }
-            state.tests += 1;
-            // The node may remember a test of this node's last process.
-            state.running_test = Some(incarnation.wrapping_add(state.tests));
+            state.probes += 1;
+            // The node may remember a probe of this node's last process.
+            state.running_probe = Some(incarnation.wrapping_add(state.probes));
             state.quiet_ticks = 0;
         }
-        state.pause_ticks = LINK_TEST_TICKS;
-        Some((state.running_test?, bytes))
+        state.pause_ticks = LINK_PROBE_TICKS;
+        Some((state.running_probe?, bytes))
     }
 }

@@ -9,7 +9,7 @@ use parking_lot::{Mutex, RwLock};
 use raft::eraftpb::MessageType;
 
 use crate::base::outbox::Outbox;
-use crate::limits::{APPEND_LANES, CAUGHT_UP_TICKS, LINK_TEST_BYTES, PEER_QUEUE_BYTES};
+use crate::limits::{APPEND_LANES, CAUGHT_UP_TICKS, LINK_PROBE_BYTES, PEER_QUEUE_BYTES};
 use crate::peer::frame::{Frame, Heartbeat, PeerMessage};
 use crate::peer::link::{Arrivals, LinkWatch};
 use crate::peer::reports::LinkReport;
@@ -96,9 +96,9 @@ impl PeerQueue {
         self.arrivals.get(lane_number as usize)
     }
 
-    /// Has all connections for entries tested soon.
+    /// Asks for a probe of each connection for entries, because one of them may be stalled.
     pub(crate) fn suspect(&self) {
-        self.watches.values().for_each(|watch| watch.suspect(LINK_TEST_BYTES));
+        self.watches.values().for_each(|watch| watch.suspect(LINK_PROBE_BYTES));
     }
 
     /// Says in a heartbeat what has come from the node.

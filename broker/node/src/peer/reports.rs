@@ -21,21 +21,21 @@ pub struct NodeReport {
     pub(crate) has_slow_disk: bool,
     /// It should lead nothing that another node can lead.
     #[prost(bool, tag = "6")]
-    pub(crate) is_set_aside: bool,
+    pub(crate) is_demoted: bool,
     /// It hears no node, although they work.
     #[prost(bool, tag = "7")]
-    pub(crate) is_deaf: bool,
+    pub(crate) is_send_only: bool,
     /// It is above its limit of unsynced bytes.
     #[prost(bool, tag = "8")]
     pub(crate) is_congested: bool,
     #[prost(message, required, tag = "9")]
-    pub(crate) flushes: Pace,
+    pub(crate) flushes: Throughput,
     /// Of the entries that it sends.
     #[prost(message, required, tag = "10")]
-    pub(crate) deliveries: Pace,
+    pub(crate) deliveries: Throughput,
     /// Its deliveries are behind, so nodes that send less should show what their links can do.
     #[prost(bool, tag = "11")]
-    pub(crate) asks_for_tests: bool,
+    pub(crate) asks_for_probes: bool,
     /// Its entries arrive much more slowly than those of most nodes.
     #[prost(bool, tag = "12")]
     pub(crate) has_slow_links: bool,
@@ -44,9 +44,9 @@ pub struct NodeReport {
     pub(crate) missing_memory_bytes: u64,
 }
 
-/// How a node has kept up in the last [`PACE_TICKS`](crate::limits::PACE_TICKS).
+/// How a node has kept up in the last [`THROUGHPUT_TICKS`](crate::limits::THROUGHPUT_TICKS).
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub(crate) struct Pace {
+pub(crate) struct Throughput {
     /// The bytes that were done.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
@@ -68,7 +68,7 @@ pub struct LinkReport {
     #[prost(bool, tag = "2")]
     pub(crate) is_busy: bool,
     #[prost(fixed64, tag = "3")]
-    pub(crate) last_test: u64,
+    pub(crate) last_probe: u64,
 }
 
 /// The wall clock of a node.
@@ -107,7 +107,7 @@ pub struct MemoryReport {
 
 /// A frame whose arrival is reported at once.
 #[derive(Clone, PartialEq, Eq, Message)]
-pub struct LinkTest {
+pub struct LinkProbe {
     #[prost(fixed64, tag = "1")]
     pub(crate) number: u64,
     #[prost(bytes = "bytes", tag = "2")]

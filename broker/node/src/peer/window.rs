@@ -22,7 +22,7 @@ const LEAST_SHARE: u64 = 8;
 /// An append is small below this part of the least window: 4 KiB.
 const SMALL_SHARE: u64 = 128;
 
-/// The priority of an append in a node's window, highest first. Each gets the room that the higher ones leave.
+/// The priority of an append in a node's window, highest first. Each gets the capacity that the higher ones leave.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Priority {
     /// The controller and the coordinators.
@@ -38,14 +38,14 @@ pub(crate) enum Priority {
     Move,
 }
 
-/// A leader that waits for room.
+/// A leader that waits for capacity.
 pub(crate) trait WindowUser: Send + Sync {
     /// Sends a follower its next entries.
-    fn take_turn(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox);
+    fn use_credit(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox);
 }
 
-/// A place in a line. Its owner leaves the line by dropping it.
-pub(crate) struct Place {
+/// A waiter in a queue. Its owner leaves the queue by dropping it.
+pub(crate) struct WindowWaiter {
     pub(crate) leader: Weak<dyn WindowUser>,
     pub(crate) follower: u64,
     pub(crate) priority: Priority,
@@ -78,8 +78,8 @@ pub(crate) struct Window {
 struct WindowState {
     in_flight: [u64; PRIORITIES],
     unsent_bytes: u64,
-    lines: [VecDeque<Weak<Place>>; PRIORITIES],
-    /// Later priorities get no room.
+    queues: [VecDeque<Weak<WindowWaiter>>; PRIORITIES],
+    /// Later priorities get no capacity.
     last_admitted: Priority,
     /// The confirmed bytes of the last ticks, the running one first.
     confirmed: VecDeque<u64>,
@@ -93,7 +93,7 @@ impl Window {
         let state = WindowState {
             in_flight: [0; PRIORITIES],
             unsent_bytes: 0,
-            lines: Default::default(),
+            queues: Default::default(),
             last_admitted: Priority::Move,
             confirmed: VecDeque::from([0]),
             round_trip_ticks: 0,
@@ -104,33 +104,33 @@ impl Window {
         Self { least_bytes, most_bytes: most_bytes.max(least_bytes), state: Mutex::new(state) }
     }
 
-    /// Takes room for entries that are at hand, if there is any and nobody waits for it.
+    /// Takes capacity for entries that are at hand, if there is any and nobody waits for it.
     pub(crate) fn take(self: &Arc<Self>, priority: Priority, bytes: u64) -> Option<Credit> {
         let mut state = self.state.lock();
         self.is_free(&mut state, priority).then(|| self.credit(&mut state, priority, bytes))
     }
 
-    /// Takes room for a read of entries, or else puts a place into its line.
-    pub(crate) fn take_or_wait(self: &Arc<Self>, place: &Arc<Place>) -> Option<Credit> {
+    /// Takes capacity for a read of entries, or else puts a waiter into its queue.
+    pub(crate) fn take_or_wait(self: &Arc<Self>, waiter: &Arc<WindowWaiter>) -> Option<Credit> {
         let mut state = self.state.lock();
-        if self.is_free(&mut state, place.priority) {
+        if self.is_free(&mut state, waiter.priority) {
             let bytes = self.read_bytes(&state);
-            return Some(self.credit(&mut state, place.priority, bytes));
+            return Some(self.credit(&mut state, waiter.priority, bytes));
         }
-        state.lines[place.priority as usize].push_back(Arc::downgrade(place));
+        state.queues[waiter.priority as usize].push_back(Arc::downgrade(waiter));
         None
     }
 
-    /// Gives the window's free room to the leaders that wait for it. The caller must not hold the lock of a replica.
+    /// Gives the window's free capacity to the leaders that wait for it. The caller must not hold the lock of a replica.
     pub(crate) fn serve(self: &Arc<Self>, outbox: &mut dyn Outbox) {
-        while let Some((place, credit)) = self.next_turn() {
-            if let Some(leader) = place.leader.upgrade() {
-                leader.take_turn(place.follower, credit, outbox);
+        while let Some((waiter, credit)) = self.next_grant() {
+            if let Some(leader) = waiter.leader.upgrade() {
+                leader.use_credit(waiter.follower, credit, outbox);
             }
         }
     }
 
-    /// Forgets old confirmations, and sets which priorities get room.
+    /// Forgets old confirmations, and sets which priorities get capacity.
     pub(crate) fn tick(&self, last_admitted: Priority, flush_time: Duration) {
         let state = &mut *self.state.lock();
         state.last_admitted = last_admitted;
@@ -144,7 +144,7 @@ impl Window {
         }
     }
 
-    /// Whether entries that a commit needs wait for room.
+    /// Whether entries that a commit needs wait for capacity.
     pub(crate) fn holds_up_commits(&self) -> bool {
         self.state.lock().first_in(Priority::Commit as usize).is_some()
     }
@@ -167,22 +167,22 @@ impl Window {
         self.state.lock().in_flight.iter().sum()
     }
 
-    /// The bytes that the disk of the node may still have to take: those in flight, and those that wait for room.
+    /// The bytes that the disk of the node may still have to take: those in flight, and those that wait for capacity.
     pub(crate) fn pending_bytes(&self) -> u64 {
         let state = self.state.lock();
         state.in_flight.iter().sum::<u64>() + state.unsent_bytes
     }
 
-    fn next_turn(self: &Arc<Self>) -> Option<(Arc<Place>, Credit)> {
+    fn next_grant(self: &Arc<Self>) -> Option<(Arc<WindowWaiter>, Credit)> {
         let mut state = self.state.lock();
-        for line in 0..PRIORITIES {
-            if let Some(place) = state.first_in(line)
-                && self.has_room(&state, place.priority)
+        for queue in 0..PRIORITIES {
+            if let Some(waiter) = state.first_in(queue)
+                && self.has_capacity(&state, waiter.priority)
             {
-                state.lines[line].pop_front();
+                state.queues[queue].pop_front();
                 let bytes = self.read_bytes(&state);
-                let credit = self.credit(&mut state, place.priority, bytes);
-                return Some((place, credit));
+                let credit = self.credit(&mut state, waiter.priority, bytes);
+                return Some((waiter, credit));
             }
         }
         None
@@ -198,11 +198,11 @@ impl Window {
     }
 
     fn is_free(&self, state: &mut WindowState, priority: Priority) -> bool {
-        state.first_in(priority as usize).is_none() && self.has_room(state, priority)
+        state.first_in(priority as usize).is_none() && self.has_capacity(state, priority)
     }
 
-    /// Any room admits one message, however large it is.
-    fn has_room(&self, state: &WindowState, priority: Priority) -> bool {
+    /// Any capacity admits one message, however large it is.
+    fn has_capacity(&self, state: &WindowState, priority: Priority) -> bool {
         if planted!(WindowIgnored) {
             return true;
         }
@@ -220,19 +220,19 @@ impl Window {
 }
 
 impl WindowState {
-    fn first_in(&mut self, line: usize) -> Option<Arc<Place>> {
-        let line = &mut self.lines[line];
+    fn first_in(&mut self, queue: usize) -> Option<Arc<WindowWaiter>> {
+        let queue = &mut self.queues[queue];
         loop {
-            if let Some(place) = line.front()?.upgrade() {
-                return Some(place);
+            if let Some(waiter) = queue.front()?.upgrade() {
+                return Some(waiter);
             }
-            line.pop_front();
+            queue.pop_front();
         }
     }
 }
 
-impl Place {
-    /// Whether the follower is queued for room in the window, or is being served.
+impl WindowWaiter {
+    /// Whether the follower is queued for capacity in the window, or is being served.
     pub(crate) fn is_waiting(self: &Arc<Self>) -> bool {
         Arc::weak_count(self) > 0 || Arc::strong_count(self) > 1
     }

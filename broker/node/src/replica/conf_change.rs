@@ -168,14 +168,14 @@ impl<M: Machine> Replica<M> {
         self.responds(inner, id) && inner.has_entry(id, needed) && !self.is_held_back(inner, id)
     }
 
-    /// Chooses the next leader among the voters that respond: one with room on its disk, then one whose node has caught up, and
+    /// Chooses the next leader among the voters that respond: one with space on its disk, then one whose node has caught up, and
     /// then the longest log.
     fn best_successor(&self, inner: &Inner<M>, voters: &[u64]) -> Option<u64> {
         voters.iter().copied().filter(|id| self.responds(inner, *id)).max_by_key(|id| {
-            let has_room = !self.context().heartbeats.is_full(node_of(*id));
+            let has_space = !self.context().heartbeats.is_full(node_of(*id));
             let has_caught_up = !self.context().peers.is_catching_up(node_of(*id));
             let matched = inner.raft.progress(*id).map(|progress| progress.matched);
-            (has_room, has_caught_up, matched)
+            (has_space, has_caught_up, matched)
         })
     }
 

@@ -88,7 +88,7 @@ impl<M: Machine> Replica<M> {
 
         // The partition takes no writes during a transfer, and an unfit successor is not worth that.
         if let Some(successor) = raft.successor().map(node_of) {
-            let is_fit = is_alive(successor) && !context.reports.is_set_aside(successor);
+            let is_fit = is_alive(successor) && !context.reports.is_demoted(successor);
             return if is_fit { context.delays.of(successor).patience_ms() } else { 0 };
         }
 

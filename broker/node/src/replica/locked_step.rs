@@ -13,7 +13,7 @@
 //!
 //! An entry can be read through `raft::Storage` before Raft learns of it. It counts as durable only once it is flushed
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
-//! wait for the flush. A leader's entries are sent at once, if the windows have room.
+//! wait for the flush. A leader's entries are sent at once, if the windows have capacity.
 //!
 //! Batches that arrive together may be held: they are proposed and folded, and steps 5 and 6 are left to the next step, which
 //! writes and sends them all at once. Only a further request can come in between.

@@ -14,7 +14,6 @@ pub(crate) mod catch_up;
 mod commit_notices;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
-mod doubted;
 mod durability;
 mod election_clock;
 pub(crate) mod flush_mailbox;
@@ -43,10 +42,11 @@ pub(crate) mod rebuild;
 pub(crate) mod release;
 mod replicate;
 pub(crate) mod replies;
-mod rivals;
 mod slow_disk;
+mod split_votes;
 pub(crate) mod status;
-mod tick_pace;
+mod suspect_batches;
+mod tick_interval;
 pub(crate) mod tiering;
 pub(crate) mod typed_reply;
 pub(crate) mod unpersisted_readies;
@@ -89,8 +89,8 @@ use crate::replica::raft_node::RaftNode;
 use crate::replica::raft_storage::{RaftStorage, term_number};
 use crate::replica::read_index::ReadIndexes;
 use crate::replica::replies::Replies;
-use crate::replica::rivals::Yields;
-use crate::replica::tick_pace::TickPace;
+use crate::replica::split_votes::Yields;
+use crate::replica::tick_interval::TickHistory;
 use crate::replica::unstable_bytes::UnstableBytes;
 use crate::replica::view::{PublishedView, Serving};
 
@@ -174,7 +174,7 @@ pub(crate) struct Inner<M: Machine> {
     leadership: Leadership,
     /// Time of the next Raft tick. `None` for a single replica and during hibernation.
     pub(crate) next_tick: Option<Monotonic>,
-    pace: TickPace,
+    tick_history: TickHistory,
     waits: Waits,
     yields: Yields,
     /// When the node wakes this replica.
@@ -242,7 +242,7 @@ impl<M: Machine> Replica<M> {
             durability,
             leadership: Leadership::default(),
             next_tick: None,
-            pace: TickPace::new(folded.index.0),
+            tick_history: TickHistory::new(folded.index.0),
             waits: Waits::default(),
             yields: Yields::default(),
             registered_deadline: None,
@@ -456,7 +456,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Deletes the segments below an offset to free disk space, even those that another replica still lacks.
-    pub(crate) fn trim_for_room(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
+    pub(crate) fn trim_for_space(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
         let _freed_after_unlock = self.reader.hold_files(below);
         self.with_log(|storage| storage.trim(below, Index(u64::MAX)))
     }

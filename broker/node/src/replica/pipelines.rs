@@ -12,7 +12,7 @@ use raft::eraftpb::{Message, MessageType};
 
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
-use crate::peer::window::{Credit, Place, UnsentBytes};
+use crate::peer::window::{Credit, UnsentBytes, WindowWaiter};
 use crate::replica::bursts::shrink_if_empty;
 use crate::replica::commit_notices::reports_consumers;
 use crate::replica::{Inner, Replica};
@@ -35,7 +35,7 @@ pub(super) struct Pipeline {
     pub(super) in_flight: VecDeque<(u64, Credit)>,
     /// The new entries that did not fit into the window, while the follower is in sync.
     pub(super) unsent: Option<UnsentBytes>,
-    pub(super) place: Option<Arc<Place>>,
+    pub(super) waiter: Option<Arc<WindowWaiter>>,
     /// Its next entries are being read from the disk.
     pub(super) is_reading: bool,
     /// It gets no entries until it has confirmed or rejected all that it was sent.
@@ -70,10 +70,10 @@ enum ResponseKind {
 }
 
 impl Pipeline {
-    /// Gives its room in the window to other partitions.
+    /// Gives its capacity in the window to other partitions.
     fn release(&mut self) {
         self.in_flight.clear();
-        self.place = None;
+        self.waiter = None;
     }
 }
 

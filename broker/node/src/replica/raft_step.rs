@@ -16,8 +16,8 @@ use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RANDOM_TICKS};
 use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
-use crate::replica::rivals::Rival;
 use crate::replica::slow_disk::is_keep_alive;
+use crate::replica::split_votes::Competitor;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
 
@@ -157,7 +157,7 @@ impl<M: Machine> Replica<M> {
         }
         let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raft.term();
         let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
-        let rival = Rival::of(&message);
+        let competitor = Competitor::of(&message);
         let term = inner.raft.term();
         if let Err(error) = inner.raft.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
@@ -166,8 +166,8 @@ impl<M: Machine> Replica<M> {
         if inner.raft.term() > term {
             inner.raft.store().log.prefetch_end();
         }
-        if let Some(rival) = &rival {
-            self.meet_rival(inner, rival);
+        if let Some(competitor) = &competitor {
+            self.meet_competitor(inner, competitor);
         }
         if let Some(response) = &response {
             inner.record_response(response);
@@ -179,7 +179,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries. Such a
-    /// replica still votes, and campaigns after all others. So does one whose node is set aside.
+    /// replica still votes, and campaigns after all others. So does one whose node is demoted.
     fn avoid_leading_if_unfit(&self, inner: &mut Inner<M>) {
         let reports = &self.context().reports;
         if !reports.has_own_trouble() {
@@ -196,7 +196,7 @@ impl<M: Machine> Replica<M> {
         if is_cut_off && inner.raft.is_leader() {
             inner.raft.step_down();
         }
-        if is_cut_off || reports.is_set_aside(node_of(self.raft_id())) {
+        if is_cut_off || reports.is_demoted(node_of(self.raft_id())) {
             inner.raft.set_election_timeout(2 * ELECTION_TICKS - 1);
         }
     }

@@ -10,7 +10,7 @@ use highwater_storage::log::{Batches, Log, Snapshot};
 
 use crate::error::NodeError;
 use crate::limits::SNAPSHOTS_KEPT;
-use crate::replica::doubted::Doubted;
+use crate::replica::suspect_batches::SuspectBatches;
 
 /// The state that the log contains.
 pub(crate) struct RebuiltState<M: Machine> {
@@ -88,12 +88,12 @@ impl<M: Machine> RebuiltState<M> {
             return Ok(());
         }
         let batches = if M::READS_RECORDS { Batches::Whole } else { Batches::Headers };
-        let mut doubted = Doubted::default();
+        let mut suspects = SuspectBatches::default();
         log.scan(from, to, batches, &mut |id: EntryId, frame: Frame<'_>| {
             match frame {
                 Frame::Batch(header, bytes) => {
                     if batches == Batches::Headers {
-                        doubted.see(id.index, &header);
+                        suspects.see(id.index, &header);
                     }
                     self.machine.fold(id, Entry::Batch(&header, bytes))
                 }
@@ -116,7 +116,7 @@ impl<M: Machine> RebuiltState<M> {
         })?;
 
         // Reading whole batches checks their CRCs.
-        for range in doubted.ranges {
+        for range in suspects.ranges {
             log.scan(*range.start(), *range.end(), Batches::Whole, &mut |_, _| {})?;
         }
         self.views.push((to, self.machine.view()));

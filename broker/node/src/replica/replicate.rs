@@ -14,7 +14,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::limits::{READS_PER_STEP, UNCONFIRMED_TICKS};
 use crate::peer::frame::{PeerMessage, TransferNeeded};
-use crate::peer::window::{Credit, Place, Priority, UnsentBytes, WindowUser};
+use crate::peer::window::{Credit, Priority, UnsentBytes, WindowUser, WindowWaiter};
 use crate::replica::pipelines::Pipeline;
 use crate::replica::{Inner, Replica};
 
@@ -120,20 +120,20 @@ impl<M: Machine> Replica<M> {
         window.take(priority, bytes)
     }
 
-    /// Returns room for a follower's next entries. If there is none, the follower waits for its turn.
+    /// Returns capacity for a follower's next entries. If there is none, the follower waits for its turn.
     fn credit_for_read(&self, inner: &mut Inner<M>, follower: u64) -> Option<Credit> {
         if !self.wants_entries(inner, follower) {
             return None;
         }
         let priority = self.priority(inner, follower);
-        let place = &mut inner.pipeline(follower).place;
-        if place.as_ref().is_some_and(|place| place.is_waiting() && place.priority <= priority) {
+        let waiter = &mut inner.pipeline(follower).waiter;
+        if waiter.as_ref().is_some_and(|waiter| waiter.is_waiting() && waiter.priority <= priority) {
             return None;
         }
 
         let leader = Weak::<Self>::clone(&self.this);
-        let place = place.insert(Arc::new(Place { leader, follower, priority }));
-        self.context().peers.queue_to(node_of(follower))?.window.take_or_wait(place)
+        let waiter = waiter.insert(Arc::new(WindowWaiter { leader, follower, priority }));
+        self.context().peers.queue_to(node_of(follower))?.window.take_or_wait(waiter)
     }
 
     fn priority(&self, inner: &Inner<M>, follower: u64) -> Priority {
@@ -232,14 +232,14 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> WindowUser for Replica<M> {
-    fn take_turn(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox) {
-        // Its next step takes a new place in the line.
+    fn use_credit(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox) {
+        // Its next step takes a new waiter in the queue.
         if self.is_blocked() {
             return;
         }
         self.locked_step(outbox, |replica, inner, outbox| {
             if replica.wants_entries(inner, follower) {
-                inner.pipeline(follower).place = None;
+                inner.pipeline(follower).waiter = None;
                 replica.read_and_send(inner, follower, credit, outbox);
             }
         });

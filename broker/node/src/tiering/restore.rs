@@ -160,12 +160,12 @@ async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> R
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
-    check_room(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
+    check_free_space(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
     leader.submit(job, batches.into_iter().map(TieringRequest::Copy).collect()).await.map(drop)
 }
 
 /// Stops the restore while any replica's disk is near its floor. That of a follower may be the smallest.
-async fn check_room(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
+async fn check_free_space(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
     let image = job.node.image();
     let partition = image.partition(leader.folder.topic_id, leader.folder.partition).ok_or(JobError::Interrupted)?;
     for node_id in partition.nodes().filter(|node_id| job.node.is_alive(*node_id)) {

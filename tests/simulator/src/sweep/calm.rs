@@ -1,5 +1,5 @@
 //! The law *Calm*: on equal, healthy, warm nodes at a third of what they can take at their slowest, no client gets an
-//! error, not even one that it retries. No leadership moves, no node is set aside, and the cluster stays healthy.
+//! error, not even one that it retries. No leadership moves, no node is demoted, and the cluster stays healthy.
 
 use std::collections::BTreeSet;
 

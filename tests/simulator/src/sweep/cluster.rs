@@ -53,7 +53,7 @@ impl Cluster {
             let node = self.world.node(host);
             let node_id = node.identity().node_id;
             if node.is_set_aside(node_id) {
-                return Some("a node is set aside");
+                return Some("a node is demoted");
             }
             if !node.is_ready() || !observer.is_alive(node_id) {
                 return Some("a node is missing");

@@ -128,10 +128,10 @@ fn a_leader_whose_large_packets_are_lost_steps_down_until_they_arrive() {
         write(&mut world, places[0], 2000, Acks::All)?;
         world.wait_for_another(0, places[0], 5000)?;
         // A fault of a few seconds ended before that, so the leadership came back in time for the next one.
-        ensure(world.wait(300, |world| world.node(0).is_set_aside(1))?, "it is not set aside")?;
+        ensure(world.wait(300, |world| world.node(0).is_set_aside(1))?, "it is not demoted")?;
         ensure(!world.wait(40_000, |world| world.serves(0, places[0]))?, "it leads again")?;
         ensure(faults(&world, 1) == [2, 3].map(|to| NodeFault::LostEntries { from: 1, to }), "the cause is unknown")?;
-        ensure(!world.node(1).is_set_aside(2), "a healthy node is set aside")?;
+        ensure(!world.node(1).is_set_aside(2), "a healthy node is demoted")?;
 
         world.end_slowness();
         ensure(world.wait(30_000, |world| world.serves(0, places[0]))?, "it never leads again")?;
@@ -141,7 +141,7 @@ fn a_leader_whose_large_packets_are_lost_steps_down_until_they_arrive() {
 
 #[test]
 fn a_slow_disk_costs_its_leaderships_and_longer_each_time() {
-    let mistakes = [(Bug::SlowDiskLeads.into(), "it still leads"), (Bug::SetAsideNeverLonger.into(), "too soon")];
+    let mistakes = [(Bug::SlowDiskLeads.into(), "it still leads"), (Bug::DemotionNeverLonger.into(), "too soon")];
     check_run(&mistakes, || {
         let (mut world, places) = cluster()?;
         for aside_ms in [15_000, 30_000] {
@@ -193,7 +193,7 @@ fn the_only_busy_leader_keeps_leading_if_all_links_are_slow() {
         (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::Rate(20_000)));
         for _ in 0..20 {
             load(&mut world, &places[..1], 1)?;
-            ensure(!is_any_set_aside(&world), "a node is set aside")?;
+            ensure(!is_any_set_aside(&world), "a node is demoted")?;
         }
         Ok(())
     });
@@ -241,7 +241,7 @@ fn no_leadership_moves_if_all_disks_are_slow() {
 /// It stayed in the list of brokers and knew no leader, so new producers that asked it waited for ever.
 #[test]
 fn a_node_that_hears_nobody_sends_clients_away_unless_the_others_are_down() {
-    check_run(&[(Bug::DeafNodeServes.into(), "it keeps its clients")], || {
+    check_run(&[(Bug::SendOnlyNodeServes.into(), "it keeps its clients")], || {
         let mut world = World::calm(1, 3)?;
         world.trouble_to(2, LinkTrouble::Blocked);
         world.cut_off(&[2]);

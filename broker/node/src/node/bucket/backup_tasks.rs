@@ -92,7 +92,7 @@ impl BackupTasks {
                 },
             ));
         }
-        TaskResponse { partitions, room_bytes: room_for_restores(&local.store) }
+        TaskResponse { partitions, room_bytes: free_bytes_for_restores(&local.store) }
     }
 
     /// Panics if a task reports on another partition, or is of a kind that is answered at once.
@@ -187,7 +187,7 @@ pub(crate) fn ask_for_task(
 }
 
 /// A restore leaves a margin above the floor, so that it stops before producers are rejected.
-fn room_for_restores(store: &Store) -> u64 {
+fn free_bytes_for_restores(store: &Store) -> u64 {
     let space = store.check_space();
     let (least, most) = RESTORE_MARGIN_BYTES;
     let margin = (space.total / 20).clamp(least, most);

@@ -127,7 +127,7 @@ impl Compactions {
         self.running.lock().len()
     }
 
-    /// Reserves a log for the caller, unless another thread has it, or memory or disk have no room for a further pass.
+    /// Reserves a log for the caller, unless another thread has it, or memory or disk have no space for a further pass.
     pub(super) fn claim(
         &self,
         local: &LocalNode,
@@ -137,10 +137,10 @@ impl Compactions {
     ) -> bool {
         let most = most_compactions(local, cleaner);
         let segment_bytes = Arc::clone(partition).topic_config().segment_bytes;
-        let has_room_for_all = bounds.free_bytes / most as u64 >= segment_bytes;
+        let has_space_for_all = bounds.free_bytes / most as u64 >= segment_bytes;
 
         let mut running = self.running.lock();
-        let may_begin = running.is_empty() || (running.len() < most && has_room_for_all);
+        let may_begin = running.is_empty() || (running.len() < most && has_space_for_all);
         may_begin && running.insert(partition.log_id())
     }
 

@@ -21,7 +21,7 @@ pub(crate) fn roll_for_compaction(local: &LocalNode, wall: Timestamp, outbox: &m
         }
 
         let is_due = needs_roll_for_lag(&local.store, partition.as_ref(), config.max_compaction_lag_ms, wall)
-            || needs_roll_for_room(local, partition.as_ref());
+            || needs_roll_for_space(local, partition.as_ref());
         // On a full disk, failing to create the next segment would take the partition offline.
         if is_due && free >= ROLL_FREE_BYTES && partition.seal(outbox) {
             free -= NEW_SEGMENT_BYTES;
@@ -37,12 +37,12 @@ fn needs_roll_for_lag(store: &Store, partition: &dyn Partition, max_lag_ms: i64,
 }
 
 /// Whether a replica is on a full disk, and compacting the active segment may free enough to be worth a pass.
-fn needs_roll_for_room(local: &LocalNode, partition: &dyn Partition) -> bool {
+fn needs_roll_for_space(local: &LocalNode, partition: &dyn Partition) -> bool {
     if !full_disks::has_full_replica(local, partition.key()) {
         return false;
     }
     let reader = partition.reader();
     let active_bytes = reader.segments().last().map_or(0, |active| active.bytes);
-    let cannot_grow = full_disks::why_no_room(local, partition.key()).is_some();
+    let cannot_grow = full_disks::why_no_space(local, partition.key()).is_some();
     active_bytes >= COMPACTION_ROLL_BYTES && (cannot_grow || active_bytes >= reader.bytes() / COMPACTION_ROLL_PART)
 }

@@ -61,7 +61,7 @@ pub(crate) fn apply_local_retention(
     for (number, replica) in replicas.iter().enumerate() {
         let mut segments = tiered_segments(replica, clock.earliest());
         let Some(last) = segments.last() else { continue };
-        // Files that have to stay make no room.
+        // Files that have to stay make no space.
         let seen_to = checked_end(local, local_copies, replica, last.next_offset, |presence| {
             matches!(presence, Presence::Seen { .. })
         });
@@ -89,7 +89,7 @@ pub(crate) fn apply_local_retention(
             trim_tiered(&local.store, replica, checked, is_short, outbox);
         }
     }
-    roll_for_room(local, &replicas, missing > 0, outbox);
+    roll_for_space(local, &replicas, missing > 0, outbox);
 }
 
 /// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
@@ -143,15 +143,15 @@ fn trim_tiered(
     let Some(safe) = safe else { return };
 
     let below = below.min(safe);
-    // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
-    let trimmed = if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
+    // A disk that is short of space keeps nothing for a replica that is away. That one then gets the few files that are left.
+    let trimmed = if is_short { replica.trim_for_space(below) } else { replica.trim(below) };
     if let Err(error) = trimmed {
         tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
     }
 }
 
-/// Seals active segments while a disk is short of room, because only sealed ones can be uploaded and deleted.
-fn roll_for_room(local: &LocalNode, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
+/// Seals active segments while a disk is short of space, because only sealed ones can be uploaded and deleted.
+fn roll_for_space(local: &LocalNode, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
     let mut free = local.store.check_space().free;
     for replica in replicas {
         let Some(serving) = replica.serving() else { continue };

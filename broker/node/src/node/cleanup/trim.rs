@@ -38,6 +38,6 @@ pub(super) fn trim_replica(
     replica: &Arc<Replica<DataMachine>>,
     log_start: Offset,
 ) -> Result<(), StorageError> {
-    let needs_room = full_disks::is_short_of_space(store) || disk_accounts.is_at_limit(&replica.config());
-    if needs_room { replica.trim_for_room(log_start) } else { replica.trim(log_start) }
+    let needs_space = full_disks::is_short_of_space(store) || disk_accounts.is_at_limit(&replica.config());
+    if needs_space { replica.trim_for_space(log_start) } else { replica.trim(log_start) }
 }

@@ -43,7 +43,7 @@ struct CutSegment {
     base_offset: Offset,
     log_start: Offset,
     is_sealed: bool,
-    /// Its prefix needs the room.
+    /// Its prefix needs the space.
     is_urgent: bool,
 }
 

@@ -1,16 +1,16 @@
-//! Tests the connections to other nodes, and looks after their windows.
+//! Probes the connections to other nodes, and looks after their windows.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
 
 use crate::base::outbox::Outbox;
 use crate::context::NodeContext;
-use crate::limits::{LARGEST_LINK_TEST_BYTES, LINK_TEST_BYTES};
+use crate::limits::{LARGEST_LINK_PROBE_BYTES, LINK_PROBE_BYTES};
 use crate::node::health::stuck_disks::StuckDisks;
 use crate::node::local::LocalNode;
 use crate::peer::frame::PeerMessage;
 use crate::peer::queue::{Lane, PeerQueue};
-use crate::peer::reports::LinkTest;
+use crate::peer::reports::LinkProbe;
 use crate::peer::window::Priority;
 
 /// Number of late links that show that this node is at fault. A single late link may be the fault of either end.
@@ -22,7 +22,7 @@ pub(crate) struct LinkProgress {
     /// The nodes to which a connection for entries is stalled.
     pub(crate) stalled: Vec<i32>,
     pub(crate) delivered_bytes: u64,
-    /// For how long at least [`WITNESSES`] nodes have waited for a test.
+    /// For how long at least [`WITNESSES`] nodes have waited for a probe.
     pub(crate) waited_ticks: u32,
     pub(crate) has_entries_in_flight: bool,
 }
@@ -43,9 +43,9 @@ pub(crate) fn is_connection_dead(local: &LocalNode, stuck_disks: &StuckDisks, to
     local.peer_queue(to).is_some_and(|queue| queue.watches[&lane].is_dead())
 }
 
-/// Tests the links to `peers`, updates their replication windows, and returns their progress. Call it at each tick.
+/// Probes the links to `peers`, updates their replication windows, and returns their progress. Call it at each tick.
 pub(super) fn check_links(local: &LocalNode, peers: &[i32], outbox: &mut dyn Outbox) -> LinkProgress {
-    answer_calls_for_tests(local, peers);
+    answer_probe_requests(local, peers);
     let flush_time = local.store.journal_queue().estimate().flush_time();
     let mut progress = LinkProgress::default();
     let mut deliveries = Vec::new();
@@ -53,7 +53,7 @@ pub(super) fn check_links(local: &LocalNode, peers: &[i32], outbox: &mut dyn Out
         let Some(queue) = local.peer_queue(peer) else { continue };
         let report = local.context.reports.of(peer);
         if report.as_ref().is_some_and(|report| !report.unheard.contains(&local.node_id())) {
-            send_tests(&local.context, peer, &queue, outbox);
+            send_probes(&local.context, peer, &queue, outbox);
             deliveries.push(Delivery::take(&queue));
             progress.has_entries_in_flight |= queue.bytes_in_flight() > 0;
         }
@@ -78,37 +78,37 @@ pub(super) fn check_links(local: &LocalNode, peers: &[i32], outbox: &mut dyn Out
     progress
 }
 
-/// Tests a slow node's links with about twice `bytes`, so that they count as slow until they can deliver more.
-pub(super) fn test_links(local: &LocalNode, peers: &[i32], bytes: u64) {
-    let test_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_TEST_BYTES, LARGEST_LINK_TEST_BYTES);
+/// Probes a slow node's links with about twice `bytes`, so that they count as slow until they can deliver more.
+pub(super) fn probe_links(local: &LocalNode, peers: &[i32], bytes: u64) {
+    let probe_bytes = (bytes as usize).saturating_mul(2).clamp(LINK_PROBE_BYTES, LARGEST_LINK_PROBE_BYTES);
     for queue in witness_queues(local, peers) {
-        queue.watches[&Lane::Appends(0)].suspect(test_bytes);
+        queue.watches[&Lane::Appends(0)].suspect(probe_bytes);
     }
 }
 
-fn send_tests(context: &NodeContext, peer: i32, queue: &PeerQueue, outbox: &mut dyn Outbox) {
+fn send_probes(context: &NodeContext, peer: i32, queue: &PeerQueue, outbox: &mut dyn Outbox) {
     if queue.window.holds_up_commits() {
         queue.suspect();
     }
     for (&lane, watch) in &queue.watches {
         let Some((number, bytes)) = watch.tick(context.heartbeats.incarnation) else { continue };
-        // The internal lane has no large packets to test, and its entries should not wait.
+        // The internal lane has no large packets to probe, and its entries should not wait.
         let padding = if lane == Lane::Internal { Vec::new() } else { vec![0; bytes] };
         let lane_number = lane.number().expect("a lane for entries has a number");
-        let test = LinkTest { number, padding: padding.into(), lane: lane_number };
-        context.peers.send_on(lane, peer, &PeerMessage::LinkTest(test), outbox);
+        let probe = LinkProbe { number, padding: padding.into(), lane: lane_number };
+        context.peers.send_on(lane, peer, &PeerMessage::LinkProbe(probe), outbox);
     }
 }
 
 /// Sends more than a node whose deliveries are behind. Otherwise it could not tell whether it is slow, or only busier.
-fn answer_calls_for_tests(local: &LocalNode, peers: &[i32]) {
+fn answer_probe_requests(local: &LocalNode, peers: &[i32]) {
     let own = local.node_id();
     let table = local.context.reports.table();
-    let Some(own_pace) = table.0.get(&own).map(|report| report.deliveries) else { return };
-    let asking = table.0.values().filter(|report| report.asks_for_tests);
+    let Some(own_throughput) = table.0.get(&own).map(|report| report.deliveries) else { return };
+    let asking = table.0.values().filter(|report| report.asks_for_probes);
     let Some(bytes) = asking.map(|report| report.deliveries.bytes).min() else { return };
     drop(table);
-    if !own_pace.is_behind() && (own_pace.bytes..LARGEST_LINK_TEST_BYTES as u64).contains(&bytes) {
+    if !own_throughput.is_behind() && (own_throughput.bytes..LARGEST_LINK_PROBE_BYTES as u64).contains(&bytes) {
         for queue in witness_queues(local, peers) {
             queue.watches[&Lane::Appends(0)].begin_series(bytes as usize);
         }
@@ -117,7 +117,7 @@ fn answer_calls_for_tests(local: &LocalNode, peers: &[i32]) {
 
 fn witness_queues(local: &LocalNode, peers: &[i32]) -> Vec<Arc<PeerQueue>> {
     let own = local.node_id();
-    // Each node takes the next ones, so that no node gets all tests.
+    // Each node takes the next ones, so that no node gets all probes.
     let (lower, higher) = peers.split_at(peers.partition_point(|peer| *peer < own));
     let alive = higher.iter().chain(lower).filter(|peer| local.is_alive(**peer));
     alive.take(WITNESSES).filter_map(|peer| local.peer_queue(*peer)).collect()

@@ -1,6 +1,6 @@
 //! A node judges itself by the progress of its disk and its links, and says the result in its heartbeats.
 //!
-//! A node that is *set aside* hands its leaderships to nodes that are not. This is advice to Raft, and no rule of safety needs it.
+//! A node that is *demoted* hands its leaderships to nodes that are not. This is advice to Raft, and no rule of safety needs it.
 
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
@@ -9,16 +9,16 @@ use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::context::NodeContext;
 use crate::limits::{
-    BROKEN_LINK_TICKS, FIRST_SET_ASIDE_MS, LEAST_PEER_WINDOW_BYTES, LINK_TEST_BYTES, LONGEST_SET_ASIDE_MS,
+    BROKEN_LINK_TICKS, FIRST_DEMOTION_MS, LEAST_PEER_WINDOW_BYTES, LINK_PROBE_BYTES, LONGEST_DEMOTION_MS,
     MISSING_MEMORY_NAMED_MS, SLOW_DISK_NAMED_MS, SLOW_LINKS_NAMED_MS,
 };
 use crate::node::health::link_check::{self, LinkProgress};
-use crate::node::health::throughput::{FlushAges, PaceMeter};
+use crate::node::health::throughput::{FlushAges, ThroughputMeter};
 use crate::node::local::LocalNode;
 use crate::node::peers::peer_list::PeerList;
 use crate::node::peers::peer_loss;
 use crate::node::space::disk_shares::DiskShares;
-use crate::peer::reports::{NodeReport, Pace};
+use crate::peer::reports::{NodeReport, Throughput};
 
 /// Measures the disk and the links of this node, and demotes the node while they are slow or broken.
 #[derive(Default)]
@@ -30,10 +30,10 @@ pub(crate) struct SelfCheck {
 #[derive(Default)]
 struct Measurements {
     flush_ages: FlushAges,
-    flushes: PaceMeter,
-    background: PaceMeter,
+    flushes: ThroughputMeter,
+    background: ThroughputMeter,
     background_bytes: u64,
-    deliveries: PaceMeter,
+    deliveries: ThroughputMeter,
     slow_disk_until: Monotonic,
     slow_links_until: Monotonic,
     /// The most bytes that this node's links delivered in one measurement while they counted as slow.
@@ -43,29 +43,29 @@ struct Measurements {
     /// For how many ticks this node has had no peer with which heartbeats pass in both directions.
     isolated_ticks: u32,
     /// For how long it has heard no node, although they answer its requests.
-    deaf_ticks: u32,
+    send_only_ticks: u32,
     /// The bytes of the last message for which it lacked the memory, and until when it reports that.
     missing_memory: Option<(u64, Monotonic)>,
-    set_aside_until: Monotonic,
+    demoted_until: Monotonic,
     /// How long this node stays demoted once it is healthy again.
-    set_aside_ms: u64,
+    demotion_ms: u64,
 }
 
 impl Measurements {
     /// Demotes this node. Each repeated demotion lasts twice as long, so that leaderships do not keep moving.
-    fn set_aside(&mut self, now: Monotonic) {
-        let mut is_forgotten = self.set_aside_until.after_ms(LONGEST_SET_ASIDE_MS) <= now;
-        if planted!(SetAsideNeverLonger) {
+    fn demote(&mut self, now: Monotonic) {
+        let mut is_forgotten = self.demoted_until.after_ms(LONGEST_DEMOTION_MS) <= now;
+        if planted!(DemotionNeverLonger) {
             is_forgotten = true;
         }
         if is_forgotten {
-            self.set_aside_ms = 0;
+            self.demotion_ms = 0;
         }
-        if self.set_aside_until <= now {
-            self.set_aside_ms *= 2;
+        if self.demoted_until <= now {
+            self.demotion_ms *= 2;
         }
-        self.set_aside_ms = self.set_aside_ms.clamp(FIRST_SET_ASIDE_MS, LONGEST_SET_ASIDE_MS);
-        self.set_aside_until = now.after_ms(self.set_aside_ms);
+        self.demotion_ms = self.demotion_ms.clamp(FIRST_DEMOTION_MS, LONGEST_DEMOTION_MS);
+        self.demoted_until = now.after_ms(self.demotion_ms);
     }
 }
 
@@ -88,14 +88,14 @@ impl SelfCheck {
             .reports
             .retain(|node_id| peers.binary_search(&node_id).is_ok() && !report.unheard.contains(&node_id));
         let links = link_check::check_links(local, &peers, outbox);
-        self.judge_pace(local, &mut report, &links, &peers, clock.now);
+        self.check_throughput(local, &mut report, &links, &peers, clock.now);
         report.stalled = links.stalled;
         if let Some((bytes, until)) = self.state.lock().missing_memory
             && clock.now < until
         {
             report.missing_memory_bytes = bytes;
         }
-        self.judge(local, peer_list, &mut report, &peers, clock.now);
+        self.check_connectivity(local, peer_list, &mut report, &peers, clock.now);
 
         let before = local.context.reports.of(own).unwrap_or_default();
         log_changes(&before, &report);
@@ -120,20 +120,20 @@ impl SelfCheck {
     /// Panics if the counters of ticks or the length of the demotion contradict each other.
     pub(crate) fn check_invariants(&self) {
         let state = self.state.lock();
-        assert!(state.deaf_ticks <= state.isolated_ticks, "this node is send-only for longer than it is isolated");
+        assert!(state.send_only_ticks <= state.isolated_ticks, "this node is send-only for longer than it is isolated");
         assert_eq!(
             state.slow_links_bytes > 0,
             state.slow_links_until > Monotonic(0),
             "slow links lack their throughput"
         );
 
-        let was_demoted = state.set_aside_until > Monotonic(0);
-        let lengths = if was_demoted { FIRST_SET_ASIDE_MS..=LONGEST_SET_ASIDE_MS } else { 0..=0 };
-        assert!(lengths.contains(&state.set_aside_ms), "a demotion lasts {} ms", state.set_aside_ms);
+        let was_demoted = state.demoted_until > Monotonic(0);
+        let lengths = if was_demoted { FIRST_DEMOTION_MS..=LONGEST_DEMOTION_MS } else { 0..=0 };
+        assert!(lengths.contains(&state.demotion_ms), "a demotion lasts {} ms", state.demotion_ms);
     }
 
     /// Adds to a report how the flushes and the deliveries of this node keep up, and whether that makes it slow.
-    fn judge_pace(
+    fn check_throughput(
         &self,
         local: &LocalNode,
         report: &mut NodeReport,
@@ -149,29 +149,29 @@ impl SelfCheck {
         let flushes = check.flushes.tick(flushed_bytes, waited_ticks.max(local.context.deadlines.missed_ticks()));
         // With more logs or more background work, entries would wait this long here too.
         let flush_ms = local.store.journal_queue().estimate().flush_time().as_millis() as u64;
-        report.flushes = Pace { wait_ms: flushes.wait_ms.max(flush_ms), ..flushes };
+        report.flushes = Throughput { wait_ms: flushes.wait_ms.max(flush_ms), ..flushes };
 
         let background_bytes = local.store.journal_queue().done_bytes();
         let background = check.background.tick(background_bytes - check.background_bytes, 0);
         check.background_bytes = background_bytes;
 
         // A running flush may be nearly done, and background work may be what keeps the disk busy.
-        let at_best = Pace { bytes: flushes.bytes.max(unflushed_bytes).max(background.bytes), ..flushes };
+        let at_best = Throughput { bytes: flushes.bytes.max(unflushed_bytes).max(background.bytes), ..flushes };
         // No disk is busy with as little as the least window.
         if is_slow(local, at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }
 
         report.deliveries = check.deliveries.tick(links.delivered_bytes, links.waited_ticks);
-        // A node that has handed over sends no entries, so only tests can show whether its links are still slow.
+        // A node that has handed over sends no entries, so only probes can show whether its links are still slow.
         let was_slow = now < check.slow_links_until;
         if was_slow {
-            link_check::test_links(local, peers, check.slow_links_bytes);
+            link_check::probe_links(local, peers, check.slow_links_bytes);
         }
-        // Links that deliver less than a test may be stalled, which has another cure.
+        // Links that deliver less than a probe may be stalled, which has another cure.
         let is_delivering =
-            (links.has_entries_in_flight || was_slow) && report.deliveries.bytes >= LINK_TEST_BYTES as u64;
-        report.asks_for_tests = is_delivering && report.deliveries.is_behind();
+            (links.has_entries_in_flight || was_slow) && report.deliveries.bytes >= LINK_PROBE_BYTES as u64;
+        report.asks_for_probes = is_delivering && report.deliveries.is_behind();
         if is_delivering && is_slow(local, report.deliveries, |other| other.deliveries, 0, nodes) {
             check.slow_links_until = now.after_ms(SLOW_LINKS_NAMED_MS);
             if !was_slow {
@@ -184,12 +184,19 @@ impl SelfCheck {
         report.has_slow_links = now < check.slow_links_until;
     }
 
-    /// Adds to a report which links are broken, and whether this node is set aside.
-    fn judge(&self, local: &LocalNode, peer_list: &PeerList, report: &mut NodeReport, peers: &[i32], now: Monotonic) {
+    /// Adds to a report which links are broken, and whether this node is demoted.
+    fn check_connectivity(
+        &self,
+        local: &LocalNode,
+        peer_list: &PeerList,
+        report: &mut NodeReport,
+        peers: &[i32],
+        now: Monotonic,
+    ) {
         let mut check = self.state.lock();
         let cut_from = broken_peers(local, peers);
         check.cut_ticks = if cut_from.is_empty() { 0 } else { check.cut_ticks.saturating_add(1) };
-        // Several stalled links show this end to be at fault, without the tests of the others.
+        // Several stalled links show this end to be at fault, without the probes of the others.
         let stalled_links = cut_from.iter().filter(|peer| report.stalled.contains(peer)).count();
         if check.cut_ticks >= BROKEN_LINK_TICKS || stalled_links > 1 {
             report.cut_from = cut_from;
@@ -199,29 +206,36 @@ impl SelfCheck {
         check.isolated_ticks = if is_isolated { check.isolated_ticks.saturating_add(1) } else { 0 };
 
         // After a cut, the requests of this node may work some seconds before the others have connected again.
-        let seems_deaf = is_isolated && report.unheard.len() == peers.len() && peer_list.others_have_controller(now);
-        check.deaf_ticks = if seems_deaf { check.deaf_ticks.saturating_add(1) } else { 0 };
-        report.is_deaf = check.deaf_ticks >= BROKEN_LINK_TICKS;
-        if planted!(DeafNodeServes) {
-            report.is_deaf = false;
+        let seems_send_only =
+            is_isolated && report.unheard.len() == peers.len() && peer_list.others_have_controller(now);
+        check.send_only_ticks = if seems_send_only { check.send_only_ticks.saturating_add(1) } else { 0 };
+        report.is_send_only = check.send_only_ticks >= BROKEN_LINK_TICKS;
+        if planted!(SendOnlyNodeServes) {
+            report.is_send_only = false;
         }
 
         if report.is_slow() || has_worst_links(&local.context, &report.cut_from) {
-            check.set_aside(now);
+            check.demote(now);
         }
-        report.is_set_aside = now < check.set_aside_until;
+        report.is_demoted = now < check.demoted_until;
     }
 }
 
 /// Fewer than half of the nodes can be slow.
-fn is_slow(local: &LocalNode, pace: Pace, pace_of: fn(&NodeReport) -> Pace, spare_bytes: u64, nodes: usize) -> bool {
+fn is_slow(
+    local: &LocalNode,
+    throughput: Throughput,
+    throughput_of: fn(&NodeReport) -> Throughput,
+    spare_bytes: u64,
+    nodes: usize,
+) -> bool {
     if planted!(SlowDiskLeads) {
         return false;
     }
     let table = local.context.reports.table();
     let others = table.0.iter().filter(|(node_id, _)| **node_id != local.node_id()).map(|(_, report)| report);
     let slow_nodes = 1 + others.clone().filter(|report| report.is_slow()).count();
-    slow_nodes * 2 < nodes && pace.is_slow_among(others.map(pace_of), spare_bytes)
+    slow_nodes * 2 < nodes && throughput.is_slow_among(others.map(throughput_of), spare_bytes)
 }
 
 /// The nodes with which this one has no working link, although another node has one.
@@ -233,7 +247,7 @@ fn broken_peers(local: &LocalNode, peers: &[i32]) -> Vec<i32> {
     registered.filter(|peer| table.is_broken(local.node_id(), *peer) && table.is_connected(*peer)).collect()
 }
 
-/// Both ends of a single broken link step aside, so that the leaders reach all nodes. If one end has more broken links than
+/// Both ends of a single broken link are demoted, so that the leaders reach all nodes. If one end has more broken links than
 /// the other, only that one does.
 fn has_worst_links(context: &NodeContext, cut_from: &[i32]) -> bool {
     if planted!(CutLinkIgnored) {
@@ -245,8 +259,8 @@ fn has_worst_links(context: &NodeContext, cut_from: &[i32]) -> bool {
 
 fn exchanges_no_heartbeats(local: &LocalNode, peers: &[i32], unheard: &[i32]) -> bool {
     let table = local.context.reports.table();
-    let deaf_to_this = table.0.values().filter(|report| report.unheard.contains(&local.node_id())).count();
-    !peers.is_empty() && unheard.len() + deaf_to_this >= peers.len()
+    let not_hearing_this = table.0.values().filter(|report| report.unheard.contains(&local.node_id())).count();
+    !peers.is_empty() && unheard.len() + not_hearing_this >= peers.len()
 }
 
 fn log_changes(before: &NodeReport, report: &NodeReport) {
@@ -263,12 +277,12 @@ fn log_changes(before: &NodeReport, report: &NodeReport) {
              memory"
         );
     }
-    if report.is_deaf && !before.is_deaf {
+    if report.is_send_only && !before.is_send_only {
         tracing::warn!(
             "no other node reaches this one, so it sends its clients away; check the way to its port for nodes"
         );
     }
-    match (before.is_set_aside, report.is_set_aside) {
+    match (before.is_demoted, report.is_demoted) {
         (false, true) if report.has_slow_disk => {
             tracing::warn!("this node hands its leaderships over, because its disk is much slower than the others");
         }

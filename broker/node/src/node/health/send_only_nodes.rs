@@ -12,9 +12,9 @@ use crate::limits::{SILENCE_MS, SLOWEST_HEARTBEAT_MS};
 pub(crate) struct SendOnlyNodes(Mutex<BTreeMap<i32, Monotonic>>);
 
 impl SendOnlyNodes {
-    pub(crate) fn set(&self, node_id: i32, is_deaf: bool, now: Monotonic) {
+    pub(crate) fn set(&self, node_id: i32, is_send_only: bool, now: Monotonic) {
         let mut nodes = self.0.lock();
-        if is_deaf {
+        if is_send_only {
             nodes.insert(node_id, now);
         } else {
             nodes.remove(&node_id);

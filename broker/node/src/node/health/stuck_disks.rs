@@ -83,7 +83,7 @@ impl StuckDisks {
     /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
     pub(crate) fn is_deposed(&self, local: &LocalNode) -> bool {
         let own = local.node_id();
-        self.ignores(own) || local.context.reports.of(own).is_some_and(|report| report.is_deaf)
+        self.ignores(own) || local.context.reports.of(own).is_some_and(|report| report.is_send_only)
     }
 
     /// Panics if the lock-free flag differs from the list of nodes.
@@ -110,8 +110,8 @@ impl StuckDisks {
         let voters = local.image().controller_voters();
         let others = voters.iter().copied().filter(|voter| *voter != node_id);
         // A stuck node may hear nobody, because the threads of its sockets wait, too.
-        let may_be_deaf = node_id == local.node_id();
-        let working = others.filter(|voter| (may_be_deaf || local.is_alive(*voter)) && !self.contains(*voter));
+        let may_hear_nobody = node_id == local.node_id();
+        let working = others.filter(|voter| (may_hear_nobody || local.is_alive(*voter)) && !self.contains(*voter));
         working.count() * 2 > voters.len()
     }
 }

@@ -4,17 +4,17 @@
 
 use std::collections::VecDeque;
 
-use crate::limits::{PACE_TICKS, RAFT_TICK_MS};
-use crate::peer::reports::Pace;
+use crate::limits::{RAFT_TICK_MS, THROUGHPUT_TICKS};
+use crate::peer::reports::Throughput;
 
 /// A slow node needs this many times as long as another, both for an entry and for a byte.
 const SLOW_FACTOR: u64 = 3;
 /// A longer wait counts as this one, which limits the memory while a disk hangs.
 const LONGEST_WAIT_TICKS: usize = 1200;
 
-/// Measures the pace of flushes or of deliveries.
+/// Measures the throughput of flushes or of deliveries.
 #[derive(Default)]
-pub(crate) struct PaceMeter(VecDeque<Sample>);
+pub(crate) struct ThroughputMeter(VecDeque<Sample>);
 
 struct Sample {
     bytes: u64,
@@ -29,22 +29,22 @@ pub(crate) struct FlushAges {
     flushed: u64,
 }
 
-impl PaceMeter {
+impl ThroughputMeter {
     /// Takes the bytes that were done since the last tick, and the age of the oldest work that is not.
-    pub(crate) fn tick(&mut self, bytes: u64, waited_ticks: u32) -> Pace {
+    pub(crate) fn tick(&mut self, bytes: u64, waited_ticks: u32) -> Throughput {
         self.0.push_front(Sample { bytes, waited_ticks });
-        self.0.truncate(PACE_TICKS + 1);
+        self.0.truncate(THROUGHPUT_TICKS + 1);
 
         // The bytes of the oldest sample have waited before it, and would look quick.
-        let bytes = self.0.iter().take(PACE_TICKS).map(|sample| sample.bytes).fold(0, u64::saturating_add);
+        let bytes = self.0.iter().take(THROUGHPUT_TICKS).map(|sample| sample.bytes).fold(0, u64::saturating_add);
         let late_ticks = self.0.iter().filter(|sample| sample.waited_ticks > 0).count() as u64;
         let waited_ticks: u64 = self.0.iter().map(|sample| u64::from(sample.waited_ticks)).sum();
-        Pace { bytes, late_ticks, wait_ms: RAFT_TICK_MS * waited_ticks / late_ticks.max(1) }
+        Throughput { bytes, late_ticks, wait_ms: RAFT_TICK_MS * waited_ticks / late_ticks.max(1) }
     }
 }
 
 impl FlushAges {
-    /// Returns the arguments of [`PaceMeter::tick`].
+    /// Returns the arguments of [`ThroughputMeter::tick`].
     pub(crate) fn tick(&mut self, appended_bytes: u64, unflushed_bytes: u64) -> (u64, u32) {
         let before = self.flushed;
         self.flushed = before.max(appended_bytes.saturating_sub(unflushed_bytes));
@@ -57,10 +57,10 @@ impl FlushAges {
     }
 }
 
-impl Pace {
+impl Throughput {
     /// Whether work has waited nearly all the time, and long enough for the node to be slow.
     pub(crate) fn is_behind(self) -> bool {
-        self.late_ticks >= PACE_TICKS as u64 * 4 / 5 && self.wait_ms >= SLOW_FACTOR * RAFT_TICK_MS
+        self.late_ticks >= THROUGHPUT_TICKS as u64 * 4 / 5 && self.wait_ms >= SLOW_FACTOR * RAFT_TICK_MS
     }
 
     /// Whether this node is behind, while most of those with work do as much in far less time. They may do `spare_bytes` less.
@@ -93,35 +93,38 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn pace(kb: u64, late_ticks: u64, wait_ms: u64) -> Pace {
-        Pace { bytes: kb * 1000, late_ticks, wait_ms }
+    fn throughput(kb: u64, late_ticks: u64, wait_ms: u64) -> Throughput {
+        Throughput { bytes: kb * 1000, late_ticks, wait_ms }
     }
 
-    fn is_slow(own: Pace, others: &[Pace]) -> bool {
+    fn is_slow(own: Throughput, others: &[Throughput]) -> bool {
         own.is_slow_among(others.iter().copied(), 500_000)
     }
 
     #[test]
     fn only_a_node_that_is_slower_than_most_is_slow() {
-        let usual = pace(12_000, 1, 50);
-        let slow = pace(3000, 30, 600);
-        let idle = pace(0, 0, 50);
+        let usual = throughput(12_000, 1, 50);
+        let slow = throughput(3000, 30, 600);
+        let idle = throughput(0, 0, 50);
 
         assert!(is_slow(slow, &[usual, usual]));
         assert!(is_slow(slow, &[usual, usual, idle, idle]));
-        assert!(is_slow(slow, &[pace(30_000, 30, 100); 2]), "under a flood");
-        assert!(is_slow(pace(3, 30, 300), &[pace(2, 0, 50); 2]), "a long delay under a light load");
+        assert!(is_slow(slow, &[throughput(30_000, 30, 100); 2]), "under a flood");
+        assert!(is_slow(throughput(3, 30, 300), &[throughput(2, 0, 50); 2]), "a long delay under a light load");
         assert!(!is_slow(slow, &[usual, slow]));
         assert!(!is_slow(slow, &[usual]));
-        assert!(!is_slow(pace(1, 12, 300), &[usual, usual]), "one slow flush");
+        assert!(!is_slow(throughput(1, 12, 300), &[usual, usual]), "one slow flush");
     }
 
     /// A node in the middle of a large record handed all its leaderships over.
     #[test]
     fn a_busier_node_is_not_slow() {
-        assert!(!is_slow(pace(30_000, 30, 750), &[pace(100, 0, 50); 2]), "a large record");
-        assert!(!is_slow(pace(33_000, 30, 400), &[pace(12_000, 0, 50); 2]), "it catches up");
-        assert!(!is_slow(pace(30_000, 30, 400), &[pace(31_000, 25, 80); 2]), "the last follower of a flood");
+        assert!(!is_slow(throughput(30_000, 30, 750), &[throughput(100, 0, 50); 2]), "a large record");
+        assert!(!is_slow(throughput(33_000, 30, 400), &[throughput(12_000, 0, 50); 2]), "it catches up");
+        assert!(
+            !is_slow(throughput(30_000, 30, 400), &[throughput(31_000, 25, 80); 2]),
+            "the last follower of a flood"
+        );
     }
 
     #[test]

@@ -369,7 +369,7 @@ fn create_replica<M: HostedMachine>(
 
     let replica = build_replica(key, raft_id, opened.log, start, environment, &local.context)?;
     let is_preferred = partition.replicas.first().is_some_and(|first| first.raft_id == raft_id);
-    let should_not_lead = partition.replicas.len() > 1 && local.is_set_aside(local.node_id());
+    let should_not_lead = partition.replicas.len() > 1 && local.is_demoted(local.node_id());
 
     let mut is_offline = true;
     if let Some(reason) = damage {

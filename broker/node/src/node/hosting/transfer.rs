@@ -174,7 +174,7 @@ fn take_piece(
             local.store.start_receiving(&name, offer.into_manifest())?
         }
         (Some(_), Some(PeerResponse::Piece(piece)))
-            if !full_disks::has_room_for_copy(&local.store, piece.bytes.len() as u64) =>
+            if !full_disks::has_space_for_copy(&local.store, piece.bytes.len() as u64) =>
         {
             log_interruption(partition_id, "the disk is full");
             return Ok(TransferProgress::Ended);

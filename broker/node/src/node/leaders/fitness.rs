@@ -17,7 +17,7 @@ use crate::replica::raft_step::RaftReplica;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fitness {
     Well,
-    SetAside,
+    Demoted,
     Full,
     /// It is drained or leaving.
     Inactive,
@@ -27,12 +27,12 @@ enum Fitness {
 pub(crate) fn transfer_to_best_nodes(local: &LocalNode, outbox: &mut dyn Outbox) -> bool {
     let liveness = &local.context.heartbeats;
     let image = local.image();
-    let has_room = |node_id| liveness.can_lead(node_id) && !liveness.is_full(node_id);
-    let is_well = |node_id| has_room(node_id) && !local.is_set_aside(node_id);
+    let has_space = |node_id| liveness.can_lead(node_id) && !liveness.is_full(node_id);
+    let is_well = |node_id| has_space(node_id) && !local.is_demoted(node_id);
     let is_best =
         |node_id| is_well(node_id) && liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active;
     // If only full nodes are left, one of them would win the election.
-    let choices: [&dyn Fn(i32) -> bool; 4] = [&is_best, &is_well, &has_room, &|node_id| liveness.can_lead(node_id)];
+    let choices: [&dyn Fn(i32) -> bool; 4] = [&is_best, &is_well, &has_space, &|node_id| liveness.can_lead(node_id)];
 
     let mut are_some_left = false;
     for replica in local.replicas.raft_replicas() {
@@ -105,8 +105,8 @@ fn fitness_of(local: &LocalNode, clock_check: &ClockCheck, image: &Image, node_i
         Fitness::Inactive
     } else if full_disks::is_full(local, node_id) {
         Fitness::Full
-    } else if local.is_set_aside(node_id) || clock_check.cannot_sign(local, node_id) {
-        Fitness::SetAside
+    } else if local.is_demoted(node_id) || clock_check.cannot_sign(local, node_id) {
+        Fitness::Demoted
     } else {
         Fitness::Well
     }

@@ -131,7 +131,7 @@ fn is_ready_to_lead(
     fitness::takes_leaderships(&local.context, image, node_id)
         && heartbeats.is_stable(node_id)
         && !heartbeats.was_full_lately(node_id)
-        && !local.is_set_aside(node_id)
+        && !local.is_demoted(node_id)
         && !clock_check.cannot_sign(local, node_id)
         && !local.context.peers.is_catching_up(node_id)
         && partition.nodes().all(|other| !local.is_alive(other) || fitness::has_link(&local.context, node_id, other))

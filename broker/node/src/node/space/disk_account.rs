@@ -59,7 +59,7 @@ impl DiskAccount {
         (balance.total_bytes + bytes <= balance.credit_end).then(|| self.add(&mut balance, bytes))
     }
 
-    /// Reserves bytes that may be written only if a measurement that begins afterwards finds room.
+    /// Reserves bytes that may be written only if a measurement that begins afterwards finds space.
     pub fn reserve(self: &Arc<Self>, bytes: u64) -> DiskReservation {
         self.add(&mut self.balance.lock(), bytes)
     }
@@ -69,7 +69,7 @@ impl DiskAccount {
         self.balance.lock().last
     }
 
-    /// Returns the limit for tombstones. They also have room if the limit was set below what was in use.
+    /// Returns the limit for tombstones. They also have space if the limit was set below what was in use.
     pub fn tombstone_limit_bytes(&self) -> u64 {
         let base = self.balance.lock().least_bytes.map_or(self.limit_bytes, |least| least.max(self.limit_bytes));
         base + base / 100 * TOMBSTONE_PERCENT

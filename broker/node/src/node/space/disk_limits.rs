@@ -1,7 +1,7 @@
 //! Measures the disk that prefixes with a limit use.
 //!
 //! A partition counts as its largest replica, times the number of its replicas. So neither a follower that lags, nor a node that
-//! is down, nor a move makes room or takes any.
+//! is down, nor a move makes space or takes any.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

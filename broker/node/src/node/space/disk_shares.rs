@@ -1,4 +1,4 @@
-//! Admits records only as far as the disks have room for them.
+//! Admits records only as far as the disks have space for them.
 //!
 //! A disk shows records only once they are written, and leaders on several nodes fill it at the same time. So each node offers every
 //! leader, itself included, a share of its free space. A leader counts the bytes that it admits, and stops when a share is used up.
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use crate::base::ids::ReplicaKey;
 use crate::limits::DISK_SHARES;
 use crate::node::local::LocalNode;
-use crate::node::space::full_disks::{self, follower_reserve, room_for_followers};
+use crate::node::space::full_disks::{self, follower_reserve, free_bytes_for_followers};
 use crate::peer::frame::Heartbeat;
 
 /// The admitted bytes of a node, and the values of that count at which it has to stop.
@@ -85,7 +85,7 @@ impl DiskShares {
         key: &ReplicaKey,
         bytes: u64,
     ) -> Result<PendingWrite<'_>, String> {
-        if let Some(reason) = full_disks::why_no_room(local, key) {
+        if let Some(reason) = full_disks::why_no_space(local, key) {
             return Err(reason);
         }
         let write = self.begin_write(&local.store, bytes).ok_or_else(|| why_too_large(&local.store, bytes))?;
@@ -108,7 +108,7 @@ impl DiskShares {
         let write = PendingWrite { shares: self, bytes };
 
         let space = store.check_space();
-        if room_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
+        if free_bytes_for_followers(&space).saturating_sub(other_bytes + bytes) < follower_reserve(&space) {
             return None;
         }
         Some(write)

@@ -1,4 +1,4 @@
-//! What follows from full disks in a cluster. Heartbeats say how much room each node has.
+//! What follows from full disks in a cluster. Heartbeats say how much space each node has.
 //!
 //! A node below its floor takes no records as a leader, so others lead in its place. Its followers continue until their reserve
 //! is used up, and then go offline. Leaders stop taking records before that costs a partition its majority: without a leader, nothing
@@ -10,7 +10,7 @@ use crate::base::ids::ReplicaKey;
 use crate::error::ReplicaError;
 use crate::limits::{FOLLOWER_RESERVE_BYTES, SPARE_DISK_BYTES};
 use crate::node::local::LocalNode;
-use crate::peer::frame::DiskRoom;
+use crate::peer::frame::DiskSpace;
 
 /// Returns the free bytes below which followers take no records.
 pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
@@ -19,27 +19,27 @@ pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
 
 /// Returns the free bytes that count for followers. Under a small floor, the journal's need for its next file would otherwise take
 /// them offline at once, with entries that their leaders have already admitted.
-pub(crate) fn room_for_followers(space: &SpaceReport) -> u64 {
+pub(crate) fn free_bytes_for_followers(space: &SpaceReport) -> u64 {
     if space.is_journal_full() {
         return 0;
     }
     space.free.saturating_sub(space.reserved.min(space.floor / 4))
 }
 
-/// How much room the disk of this node has.
-pub(crate) fn disk_room(store: &Store) -> DiskRoom {
+/// How much space the disk of this node has.
+pub(crate) fn disk_space(store: &Store) -> DiskSpace {
     let space = store.check_space();
     if space.is_enough() {
-        DiskRoom::Enough
+        DiskSpace::Enough
     } else if space.usable() >= 2 * follower_reserve(&space) {
-        DiskRoom::OnlyForFollowers
+        DiskSpace::OnlyForFollowers
     } else {
-        DiskRoom::Exhausted
+        DiskSpace::Exhausted
     }
 }
 
-/// Whether a segment transfer may write this number of bytes. It stops before it takes the room of the followers that are in sync.
-pub(crate) fn has_room_for_copy(store: &Store, bytes: u64) -> bool {
+/// Whether a segment transfer may write this number of bytes. It stops before it takes the space of the followers that are in sync.
+pub(crate) fn has_space_for_copy(store: &Store, bytes: u64) -> bool {
     let space = store.check_space();
     space.usable().saturating_sub(bytes) >= 2 * follower_reserve(&space)
 }
@@ -63,8 +63,8 @@ pub(crate) fn is_retention_urgent(local: &LocalNode) -> bool {
     is_short_of_space(&local.store) || local.context.peers.nodes().into_iter().any(|node_id| is_full(local, node_id))
 }
 
-/// Returns why a partition that is led here has no room for records, if it has none.
-pub(crate) fn why_no_room(local: &LocalNode, key: &ReplicaKey) -> Option<String> {
+/// Returns why a partition that is led here has no space for records, if it has none.
+pub(crate) fn why_no_space(local: &LocalNode, key: &ReplicaKey) -> Option<String> {
     if let Err(rejection) = check_space(&local.store) {
         return Some(rejection.to_string());
     }

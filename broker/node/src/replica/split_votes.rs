@@ -12,20 +12,20 @@ use crate::replica::raft_step::random_number;
 use crate::replica::{Inner, Replica};
 
 /// Another replica that asks for a pre-vote.
-pub(super) struct Rival {
+pub(super) struct Competitor {
     raft_id: u64,
     /// Term and index of its last entry.
     log_end: (u64, u64),
 }
 
-/// The rivals to which a replica has yielded in a term. Each gets one chance, because it may be unable to win.
+/// The competitors to which a replica has yielded in a term. Each gets one chance, because it may be unable to win.
 #[derive(Default)]
 pub(super) struct Yields {
     term: u64,
-    rivals: Vec<u64>,
+    competitors: Vec<u64>,
 }
 
-impl Rival {
+impl Competitor {
     /// Returns the sender of a message, if it asks for a pre-vote.
     pub(super) fn of(message: &Message) -> Option<Self> {
         let asks = message.get_msg_type() == MessageType::MsgRequestPreVote;
@@ -34,37 +34,37 @@ impl Rival {
 }
 
 impl Yields {
-    /// Notes a rival, and returns whether it is new in this term.
+    /// Notes a competitor, and returns whether it is new in this term.
     fn insert(&mut self, term: u64, raft_id: u64) -> bool {
         if self.term != term {
-            *self = Self { term, rivals: Vec::new() };
+            *self = Self { term, competitors: Vec::new() };
         }
-        if self.rivals.contains(&raft_id) {
+        if self.competitors.contains(&raft_id) {
             return false;
         }
-        self.rivals.push(raft_id);
+        self.competitors.push(raft_id);
         true
     }
 }
 
 impl<M: Machine> Replica<M> {
-    /// Decides which of the two goes on. Call it right after Raft has handled the rival's request.
-    pub(super) fn meet_rival(&self, inner: &mut Inner<M>, rival: &Rival) {
+    /// Decides which of the two goes on. Call it right after Raft has handled the competitor's request.
+    pub(super) fn meet_competitor(&self, inner: &mut Inner<M>, competitor: &Competitor) {
         let raft = &mut inner.raft;
         let term = raft.term();
 
         if raft.role() == StateRole::PreCandidate {
             let log_end = (raft.last_term(), raft.last_index());
-            if log_end > rival.log_end {
-                // The rival cannot win here. It may have ignored the first request, while it still trusted the leader.
+            if log_end > competitor.log_end {
+                // The competitor cannot win here. It may have ignored the first request, while it still trusted the leader.
                 return self.start_election(inner);
             }
-            if log_end == rival.log_end && self.rank(raft.id(), term) > self.rank(rival.raft_id, term) {
+            if log_end == competitor.log_end && self.rank(raft.id(), term) > self.rank(competitor.raft_id, term) {
                 return;
             }
         }
 
-        if !raft.has_granted_pre_vote() || !inner.yields.insert(term, rival.raft_id) {
+        if !raft.has_granted_pre_vote() || !inner.yields.insert(term, competitor.raft_id) {
             return;
         }
         match raft.role() {

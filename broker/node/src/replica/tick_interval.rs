@@ -12,7 +12,7 @@ use crate::replica::{Inner, Replica};
 
 /// What a replica remembers from one tick to the next.
 #[derive(Default)]
-pub(super) struct TickPace {
+pub(super) struct TickHistory {
     /// The index of the last entry.
     end: u64,
     /// The log had grown since the tick before.
@@ -28,7 +28,7 @@ pub(super) struct TickPlan {
     pub(super) may_hibernate: bool,
 }
 
-impl TickPace {
+impl TickHistory {
     pub(super) fn new(end: u64) -> Self {
         Self { end, ..Self::default() }
     }
@@ -39,11 +39,11 @@ impl<M: Machine> Replica<M> {
     /// at each tick, before Raft counts the tick.
     pub(super) fn plan_tick(&self, inner: &mut Inner<M>) -> TickPlan {
         let raft = &inner.raft;
-        let pace = &mut inner.pace;
-        let earlier_end = std::mem::replace(&mut pace.end, raft.last_index());
-        let has_grown = pace.end > earlier_end;
-        let had_grown = std::mem::replace(&mut pace.had_grown, has_grown);
-        pace.silent_ticks = if raft.election_ticks() == 0 { 0 } else { pace.silent_ticks + 1 };
+        let history = &mut inner.tick_history;
+        let earlier_end = std::mem::replace(&mut history.end, raft.last_index());
+        let has_grown = history.end > earlier_end;
+        let had_grown = std::mem::replace(&mut history.had_grown, has_grown);
+        history.silent_ticks = if raft.election_ticks() == 0 { 0 } else { history.silent_ticks + 1 };
 
         let is_in_order = match raft.role() {
             StateRole::Leader => has_grown && inner.leads_in_order(earlier_end),
@@ -63,7 +63,7 @@ impl<M: Machine> Replica<M> {
     fn follows_in_order(&self, inner: &Inner<M>, earlier_end: u64) -> bool {
         let raft = &inner.raft;
         // The loss or resignation of a leader puts the election clock forward.
-        let silent_ticks = inner.pace.silent_ticks.max(raft.election_ticks() as u64);
+        let silent_ticks = inner.tick_history.silent_ticks.max(raft.election_ticks() as u64);
         silent_ticks < RARE_TICKS
             && raft.persisted() >= earlier_end
             && !inner.durability.unpersisted().has_new_vote()

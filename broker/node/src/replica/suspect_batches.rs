@@ -23,13 +23,13 @@ struct Expected {
 
 /// The entries to check, among those seen so far.
 #[derive(Default)]
-pub(super) struct Doubted {
+pub(super) struct SuspectBatches {
     pub(super) ranges: Vec<RangeInclusive<Index>>,
     bytes_since_last: usize,
     producers: BTreeMap<i64, Expected>,
 }
 
-impl Doubted {
+impl SuspectBatches {
     /// Takes the next batch of the log.
     pub(super) fn see(&mut self, index: Index, header: &BatchHeader) {
         if self.is_expected(header) {
