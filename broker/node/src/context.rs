@@ -42,7 +42,7 @@ pub(crate) struct OfflineReplica {
     /// Where its log ends. Set if the log is readable and the replica withdrew because it may lack acknowledged
     /// records.
     pub(crate) end: Option<LogEnd>,
-    /// Its committed entries differ from its leader's. Only an operator may replace it.
+    /// Whether the replica's committed entries differ from its leader's. Only an operator may replace it then.
     pub(crate) has_conflict: bool,
     /// When to report the replica to the controller next. `None` until the periodic task has seen it.
     pub(crate) report_at: Option<Monotonic>,

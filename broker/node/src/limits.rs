@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// How often a node looks for hanging transactions. It asks the coordinators about those that are open at two checks in a row.
+/// How often a node looks for hanging transactions. It asks the coordinators about those that are open at two checks in
+/// a row.
 pub const HANGING_CHECK_MS: u64 = 15_000;
 
 /// How often a leader reports the end of a promoted partition, until the image has it.
@@ -15,10 +16,12 @@ pub const EARLY_CRC_BYTES: usize = 2048;
 /// A replica whose lock is not free within this time counts as blocked.
 pub const LOCK_WAIT: Duration = Duration::from_millis(2);
 
-/// Most ticks in a row that pass over a blocked replica. After these 9 s the ticker waits for it, and the disk soon counts as stuck.
+/// Most ticks in a row that pass over a blocked replica. After these 9 s the ticker waits for it, and the disk soon
+/// counts as stuck.
 pub const POSTPONED_TICKS: u32 = 180;
 
-/// Most messages without entries that wait for a blocked replica. Older ones are dropped, as if they were lost on the way.
+/// Most messages without entries that wait for a blocked replica. Older ones are dropped, as if they were lost on the
+/// way.
 pub const POSTPONED_MESSAGES: usize = 256;
 
 /// Most bytes of batches that a leader holds back to write them together.
@@ -37,7 +40,8 @@ pub const LEAST_PEER_WINDOW_BYTES: u64 = 512 << 10;
 /// Upper limit of the bytes of entries in flight to a node. This fills a link of 10 Gbit/s with a round trip of 50 ms.
 pub const LARGEST_PEER_WINDOW_BYTES: u64 = 64 << 20;
 
-/// A window grows by what was confirmed in a round trip and so many ticks, or in two full flushes if those take longer.
+/// A replication window grows to the bytes that were confirmed within a round trip plus this many ticks, or within two
+/// full flushes if those take longer.
 pub const PEER_WINDOW_TICKS: usize = 6;
 
 /// Upper limit of the round trip time, in ticks, that counts for the size of a replication window.
@@ -46,16 +50,17 @@ pub const LONGEST_ROUND_TRIP_TICKS: usize = 20;
 /// Most reads for one follower under a replica's lock. Their confirmations lead to the next ones.
 pub const READS_PER_STEP: usize = 2;
 
-/// A follower that has not responded for so many ticks loses its share of the window.
+/// A follower that has not responded for this many ticks loses its share of the window.
 pub const SILENT_FOLLOWER_TICKS: u32 = 30;
 
-/// Entries that are not confirmed or committed within so many ticks are late.
+/// Entries that are not confirmed or committed within this many ticks are late.
 pub const UNCONFIRMED_TICKS: u32 = 10;
 
-/// A node gets its leaderships back only so many ticks after it has caught up. Other leaders may still be sending to it.
+/// A node gets its leaderships back only this many ticks after it has caught up. Other leaders may still be sending to
+/// it.
 pub const CAUGHT_UP_TICKS: usize = 60;
 
-/// A follower learns of each commit at once for so many of its ticks after a fetch has waited there.
+/// A follower learns of each commit at once for this many of its ticks after a fetch has waited there.
 pub const CONSUMER_TICKS: u32 = 100;
 
 /// The size of a probe of a link: more than a jumbo frame.
@@ -64,16 +69,17 @@ pub const LINK_PROBE_BYTES: usize = 10_000;
 /// Minimum number of ticks between two probes of a link.
 pub const LINK_PROBE_TICKS: u32 = 10;
 
-/// The largest probe by which a node shows what its links can do.
+/// The size of the largest probe with which a node measures the throughput of its links.
 pub const LARGEST_LINK_PROBE_BYTES: usize = 4 << 20;
 
-/// Least ticks between two larger probes, or two of any size while the link delivers other bytes. Those in between are empty.
+/// Minimum number of ticks between two padded probes of a link. The probes in between are empty, unless the link
+/// delivers nothing.
 pub const PADDED_PROBE_TICKS: u32 = 100;
 
-/// A link that delivers no byte for so many ticks of a probe is stalled.
+/// A link that delivers no byte for this many ticks of a probe is stalled.
 pub const STALLED_LINK_TICKS: u32 = 60;
 
-/// A node acts on a broken link after so many ticks. By then the others have probed their own.
+/// A node acts on a broken link after this many ticks. By then the others have probed their own.
 pub const BROKEN_LINK_TICKS: u32 = 80;
 
 /// Most connections for records to a node.
@@ -89,10 +95,11 @@ pub const SLOW_DISK_NAMED_MS: u64 = 5000;
 /// per link probe.
 pub const SLOW_LINKS_NAMED_MS: u64 = 3 * PADDED_PROBE_TICKS as u64 * RAFT_TICK_MS;
 
-/// A node reports for this long that it has lacked the memory for a message. The sender repeats it in much less time.
+/// A node reports for this long that it has dropped a message for lack of memory. The sender repeats the message in
+/// much less time.
 pub const MISSING_MEMORY_NAMED_MS: u64 = 15_000;
 
-/// A slow disk counts as stuck once it has blocked a leader at so many runs of the periodic tasks.
+/// A slow disk counts as stuck once it has blocked a leader at this many runs of the periodic tasks.
 pub const BLOCKED_HANDOVER_CHECKS: u32 = 3;
 
 /// A node that was demoted for the first time leads again after it has been healthy for this long.
@@ -102,7 +109,7 @@ pub const FIRST_DEMOTION_MS: u64 = 15_000;
 /// forgotten once it has led for this long.
 pub const LONGEST_DEMOTION_MS: u64 = 960_000;
 
-/// Frames without entries are dropped while so many bytes wait for their connection.
+/// Frames without entries are dropped while this many bytes wait for their connection.
 pub const PEER_QUEUE_BYTES: usize = 2 * LARGEST_PEER_WINDOW_BYTES as usize;
 
 /// Largest frame between nodes. One entry can be as large as a client's request.
@@ -114,7 +121,7 @@ pub const RAFT_TICK_MS: u64 = 50;
 /// Time between two Raft ticks of a replica while its Raft group is healthy and the followers keep up.
 pub const RARE_TICK_MS: u64 = 200;
 
-/// A leader that ticks rarely sends its next message within so many ticks.
+/// A leader that ticks rarely sends its next message within this many ticks.
 pub const RARE_TICKS: u64 = 2;
 
 /// Ticks without a message from the leader after which a follower starts an election.
@@ -135,11 +142,12 @@ pub const HEARTBEAT_MS: u64 = 100;
 /// A node that sent no heartbeat for this long counts as lost.
 pub const SILENCE_MS: u64 = 600;
 
-/// Heartbeats that a node sends in each `HEARTBEAT_MS`. With more peers than this, half of them go to its watchers, and the other
-/// peers share the rest.
+/// Heartbeats that a node sends in each `HEARTBEAT_MS`. With more peers than this, half of them go to its watchers, and
+/// the other peers share the rest.
 pub const HEARTBEATS_AT_A_TIME: usize = 8;
 
-/// Longest time between two heartbeats to the same node. Beyond some 85 nodes, this costs more heartbeats than the limit above.
+/// Longest time between two heartbeats to the same node. Beyond some 85 nodes, this costs more heartbeats than the
+/// limit above.
 pub const SLOWEST_HEARTBEAT_MS: u64 = 2000;
 
 /// A node that one of its watchers reports as silent counts as lost if it does not answer for this long.
@@ -152,7 +160,8 @@ pub const ASK_FOR_NODES_MS: u64 = 1000;
 /// it gets the segment files instead.
 pub const ABANDONED_MS: u64 = 600_000;
 
-/// How long a starting node waits for the peers that have not yet compared its data directory, counted from the last one that did.
+/// How long a starting node waits for the peers that have not yet compared its data directory, counted from the last
+/// one that did.
 pub const COMPARE_WAIT_MS: u64 = 3000;
 
 /// How long a starting node waits to compare its data directory with peers whose ports refuse connections.
@@ -184,10 +193,12 @@ pub const FENCE_MS: u64 = 9000;
 /// and not this node's previous process.
 pub const DUPLICATE_ID_MS: u64 = 3 * FENCE_MS;
 
-/// How long an empty node with a short list waits for a cluster to connect before it forms one. Nodes retry at least once a second.
+/// How long an empty node with a short list waits for a cluster to connect before it forms one. Nodes retry at least
+/// once a second.
 pub const CALLER_WAIT_MS: u64 = 1500;
 
-/// A list with fewer nodes is short: all its nodes can lose their disks while a third node still has the cluster.
+/// A configured list with fewer nodes than this is short: all its nodes can lose their disks while a third node still
+/// has the cluster.
 pub const SAFE_LIST_NODES: usize = 3;
 
 /// How long a node remembers that it was in contact with a node of another cluster.
@@ -245,11 +256,12 @@ pub const TRANSFER_TIMEOUT_MS: u64 = 30_000;
 /// that time.
 pub const TRANSFER_CHECK_RATE: u64 = 50_000;
 
-/// Followers take no records with less free space than this, or than a quarter of the floor below which leaders take none.
+/// Followers take no records with less free space than this, or than a quarter of the floor below which leaders take
+/// none.
 pub const FOLLOWER_RESERVE_BYTES: u64 = 64 << 20;
 
-/// The free space of a disk is divided among at most this many leaders. Each counts all its records against every share, although in
-/// a larger cluster most of them go to other disks.
+/// The free space of a disk is divided among at most this many leaders. Each counts all its records against every
+/// share, although in a larger cluster most of them go to other disks.
 pub const DISK_SHARES: u64 = 5;
 
 /// Free bytes that the disk needs before retention, a trim or compaction rolls a segment, since the next segment needs
@@ -260,23 +272,24 @@ pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 /// snapshot and their journal records.
 pub const NEW_SEGMENT_BYTES: u64 = 64 << 10;
 
-/// The active segment of a compacted partition is sealed for lack of space only if it has so many bytes.
+/// The active segment of a compacted partition is sealed for lack of space only if it has this many bytes.
 pub const COMPACTION_ROLL_BYTES: u64 = 256 << 10;
 
 /// While a compacted partition still takes records, its active segment is sealed for lack of space only if it holds at
 /// least the log's size divided by this number, because each pass reads the whole log.
 pub const COMPACTION_ROLL_PART: u64 = 10;
 
-/// Logs are compacted at the same time only if each gets so much of `log.cleaner.dedupe.buffer.size`.
+/// Logs are compacted at the same time only if each gets this much of `log.cleaner.dedupe.buffer.size`.
 pub const LEAST_KEY_MAP_BYTES: usize = 28 << 20;
 
 /// Clocks that differ by no more than this agree.
 pub const CLOCK_TOLERANCE_MS: u64 = 10_000;
-/// The majority's time is not adjusted by less than this, or it would step back and forth with the delays of heartbeats.
+/// The majority's time is not adjusted by less than this, or it would step back and forth with the delays of
+/// heartbeats.
 pub const CLOCK_STEP_MS: u64 = 250;
-/// How often a node looks whether its clock has jumped, or is wrong.
+/// How often a node checks whether its clock has jumped, or is wrong.
 pub const CLOCK_CHECK_MS: u64 = 1000;
-/// A clock is reported once it is wrong at so many checks in a row. The others may be about to make the same jump.
+/// A clock is reported once it is wrong at this many checks in a row. The others may be about to make the same jump.
 pub const WRONG_CLOCK_CHECKS: u32 = 3;
 /// If its clock is off by more than this, a node expects S3 to reject its signatures. AWS allows 15 minutes.
 pub const SIGNATURE_SKEW_MS: u64 = 300_000;
@@ -293,7 +306,8 @@ pub const SCRUB_BYTES: u64 = 256 * 1024;
 /// The pause after the scrub has verified all segments.
 pub const SCRUB_PAUSE_MS: u64 = 600_000;
 
-/// A partition gets a new start point only after it has grown by this many times the least bytes for a segment sync: 1 MiB.
+/// A partition gets a new start point only after it has grown by this many times the least bytes for a segment sync: 1
+/// MiB.
 pub const START_POINT_FACTOR: usize = 128;
 
 /// A partition gets a new start point only after it has grown by this many times the size of its last start point.
@@ -337,14 +351,15 @@ pub const URGENT_CHECK_MS: u64 = 3000;
 pub const TRANSFER_CHECK_MS: u64 = 60_000;
 /// The longest pause between two verifications of a partition that lacks objects.
 pub const LOSS_CHECK_MS: u64 = 30_000;
-/// A task of backups ends once it has not been asked for during this time.
+/// A backup task ends once no node has asked for it during this time.
 pub const TASK_MS: u64 = 30_000;
 /// Most ranges of lost offsets that a backup task reports for a partition.
 pub const LOST_RANGES: usize = 20;
 /// How long a partition rejects records before its deletion. The node that was asked reopens it sooner if the
 /// last backup fails.
 pub const CLOSED_MS: u64 = 30_000;
-/// A restore leaves a twentieth of each disk free above its floor, but at least and at most this.
+/// The minimum and the maximum of the margin that a restore leaves free above a disk's floor. Between them, it is a
+/// twentieth of the disk.
 pub const RESTORE_MARGIN_BYTES: (u64, u64) = (32 << 20, 1 << 30);
 /// How long a follower leaves it to the leader to upload a missing object again.
 pub const FOLLOWER_UPLOAD_MS: u64 = 5000;
@@ -360,13 +375,13 @@ pub const BUCKET_LOG_MS: u64 = 60_000;
 pub const LARGE_UPLOADS: usize = 2;
 /// A node runs at most one large upload or restore per this many bytes of its memory, but always at least one.
 pub const MEMORY_PER_LARGE_UPLOAD: usize = 256 << 20;
-/// An upload of at most so many bytes does not wait for larger ones.
+/// An upload of at most this many bytes does not wait for larger ones.
 pub const SMALL_UPLOAD_BYTES: usize = 1 << 20;
 /// The length of a part. S3 needs 5 MiB or more, and some stores need the same length for all.
 pub const PART_BYTES: usize = 8 << 20;
 /// Most parts of an upload in memory.
 pub const PARTS_IN_FLIGHT: usize = 3;
-/// A piece of a backup is not uploaded again with later records once it has so many bytes.
+/// A piece of a backup is not uploaded again with later records once it has this many bytes.
 pub const MERGED_PIECE_BYTES: u64 = 8 << 20;
 /// A compacted partition is backed up from scratch once its pieces exceed twice the log's size by this many bytes.
 pub const STALE_BACKUP_BYTES: u64 = 64 << 10;
@@ -380,7 +395,8 @@ pub const COPIED_BATCHES: usize = 2000;
 pub const ROWS_AHEAD: usize = 2;
 /// The pause between two manifests of a partition while more of its segments are ready for upload.
 pub const MANIFEST_PAUSE_MS: u64 = 10_000;
-/// The longest pause between two looks for garbage. It is a quarter of `remote.delete.delay.ms` if that is less.
+/// The longest pause between two sweeps of the bucket for garbage. It is a quarter of `remote.delete.delay.ms` if that
+/// is less.
 pub const SWEEP_MS: u64 = 6 * 3_600_000;
 /// Longest interval between two rotations of the token in the bucket's `owner` object. A copy of the disks that is
 /// younger than this can replace the newer backup.
@@ -395,9 +411,10 @@ pub const UPTIME_SLACK_MS: u64 = 1000;
 pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
 /// The longest pause between two reads of `owner` while the bucket fails, or is not the cluster's.
 pub const OWNER_DOUBT_MS: u64 = 10_000;
-/// Tiered segments are deleted early while the free space is below twice the floor, and a tenth of the disk up to this.
+/// The upper limit of the spare disk space that local retention keeps free. It deletes tiered segments early while less
+/// is free than twice the floor plus a tenth of the disk, or plus this if that is less.
 pub const SPARE_DISK_BYTES: u64 = 2 << 30;
-/// An active segment of a tiered partition is sealed for lack of space only if it has so many bytes.
+/// An active segment of a tiered partition is sealed for lack of space only if it has this many bytes.
 pub const EARLY_ROLL_BYTES: u64 = 4 << 20;
 
 /// The share of a prefix's limit that all nodes together may admit without measuring.
@@ -406,7 +423,8 @@ pub const DISK_CREDIT_PERCENT: u64 = 2;
 pub const TOMBSTONE_PERCENT: u64 = 6;
 const _: () =
     assert!(DISK_CREDIT_PERCENT + TOMBSTONE_PERCENT < 10, "a prefix gets at most a tenth more than its limit");
-/// A prefix is full if less than this, or than a hundredth of its limit, is left. That is a large batch on each replica.
+/// A prefix is full if fewer bytes than this, or than a hundredth of its disk limit, are left. This is the size of a
+/// large batch on each replica.
 pub const FULL_PREFIX_BYTES: u64 = 4 << 20;
 /// How long a prefix still counts as full, or nearly full, after a measurement found it so. Otherwise the first
 /// partition that is compacted would end the work on the others.

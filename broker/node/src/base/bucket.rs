@@ -25,7 +25,7 @@ pub enum BucketError {
     /// The credentials are wrong, or lack a right. It takes an operator to change that.
     #[error("{0}")]
     Denied(String),
-    /// Anything else. Another try may succeed.
+    /// Any other failure of a request to the bucket. A retry may succeed.
     #[error("{0}")]
     Failed(String),
 }
@@ -33,9 +33,9 @@ pub enum BucketError {
 /// An object in a listing.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Listed {
-    /// Its key.
+    /// The object's key.
     pub key: String,
-    /// Its length.
+    /// The object's size in bytes.
     pub bytes: u64,
 }
 
@@ -51,7 +51,8 @@ pub trait Bucket: Send + Sync {
     fn begin_upload(&self, key: &str) -> BucketReply<Box<dyn Upload>>;
     /// Creates or replaces an object with the bytes of another.
     fn copy(&self, from: &str, to: &str) -> BucketReply<()>;
-    /// Lists the objects below a folder, at any depth, in any order. `folder` has no `/` at its end; an empty one is the whole bucket.
+    /// Lists the objects below a folder, at any depth, in any order. `folder` has no `/` at its end; an empty one is
+    /// the whole bucket.
     fn list(&self, folder: &str) -> BucketReply<Vec<Listed>>;
     /// Lists the names of the folders directly below one.
     fn list_folders(&self, folder: &str) -> BucketReply<Vec<String>>;
@@ -65,6 +66,6 @@ pub trait Upload: Send {
     fn put_part(&mut self, bytes: Bytes) -> BucketReply<()>;
     /// Makes the object visible, after all parts were confirmed.
     fn complete(self: Box<Self>) -> BucketReply<()>;
-    /// Frees the parts.
+    /// Cancels the upload, and deletes the parts that were uploaded.
     fn abort(self: Box<Self>) -> BucketReply<()>;
 }

@@ -14,8 +14,8 @@ const UNKNOWN: i64 = i64::MIN;
 pub struct Clock {
     /// Monotonic time.
     pub now: Monotonic,
-    /// Wall-clock time: the host's, unless that is far from the majority's. If clocks disagree and there is no majority, it is
-    /// the latest of them. Replication never depends on it.
+    /// Wall-clock time: the host's, unless that is far from the majority's. If clocks disagree and there is no
+    /// majority, it is the latest of them. Replication never depends on it.
     pub wall: Timestamp,
     /// How far the host's clock is ahead of `wall`.
     pub skew_ms: i64,
@@ -23,8 +23,8 @@ pub struct Clock {
     pub dispute_ms: i64,
 }
 
-/// The time on which most nodes agree, and the range of the other nodes' clocks. These run with the monotonic clock, so a jump
-/// of the host's clock never reaches a decision.
+/// The time on which most nodes agree, and the range of the other nodes' clocks. These run with the monotonic clock, so
+/// a jump of the host's clock never reaches a decision.
 #[derive(Debug, Default)]
 pub struct MajorityTime {
     pub(crate) majority: SharedBase,

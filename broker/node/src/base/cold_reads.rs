@@ -31,7 +31,7 @@ impl ColdReads {
         outbox.notify_reader();
     }
 
-    /// Forgets all reads.
+    /// Drops all waiting reads without running them.
     pub(crate) fn abandon(&self) {
         let _waiting = std::mem::take(&mut *self.0.lock());
     }

@@ -1,4 +1,8 @@
-//! When each replica wants to be woken: one ordered set for the whole node.
+//! When each replica wants to be woken.
+//!
+//! A node may have thousands of replicas, and most are idle, so a tick must not visit them all. Each replica registers
+//! its next deadline in one ordered set, and a tick wakes only those that are due. A replica whose lock is held by a
+//! blocked write is postponed, so that it holds up no other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};

@@ -2,8 +2,8 @@
 //!
 //! Register the waiter before reading the views, so that records committed in between are counted.
 //!
-//! A waiter that serves one fetch after the other *watches* its partitions instead. It then learns which of them have changed, and
-//! reads and watches only those again.
+//! A waiter that serves one fetch after the other *watches* its partitions instead. It then learns which of them have
+//! changed, and reads and watches only those again.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -28,8 +28,8 @@ pub struct FetchWaiter {
     changed: Mutex<Vec<usize>>,
 }
 
-/// A waiter's interest in one partition. It reports the first change, and counts bytes until the waiter has enough. Dropping it
-/// ends it.
+/// A waiter's interest in one partition. It reports the first change, and counts bytes until the waiter has enough.
+/// Dropping it ends it.
 pub struct Watch {
     waiter: Arc<FetchWaiter>,
     number: usize,
@@ -76,7 +76,8 @@ impl FetchWaiter {
         before > 0 && before <= bytes
     }
 
-    /// Counts new readable bytes, of which `stable` are so for consumers of committed records. Returns whether it still waits.
+    /// Counts new readable bytes, of which `stable` are so for consumers of committed records. Returns whether it still
+    /// waits.
     fn add_bytes(self: &Arc<Self>, bytes: i64, stable: i64, outbox: &mut dyn Outbox) -> bool {
         // Bytes of an open transaction wake no consumer of committed records (transaction rule 13).
         let readable = if self.reads_committed { stable } else { bytes };
@@ -161,8 +162,8 @@ impl FetchWaiters {
         waiting.consumer_ticks = waiting.consumer_ticks.saturating_sub(1);
     }
 
-    /// Reports a change. Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for
-    /// consumers of committed records.
+    /// Reports a change. Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes
+    /// became readable for consumers of committed records.
     pub(crate) fn add_bytes(&self, bytes: usize, stable: usize, outbox: &mut dyn Outbox) {
         let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
         let mut stable = i64::try_from(stable).unwrap_or(i64::MAX);
@@ -238,8 +239,8 @@ pub(super) mod tests {
         assert_eq!(woken.0, 1);
     }
 
-    /// A consumer of committed records was woken for each batch of an open transaction, and got empty answers as fast as
-    /// the network carried them.
+    /// A consumer of committed records was woken for each batch of an open transaction, and got empty answers as fast
+    /// as the network carried them.
     #[test]
     fn a_consumer_of_committed_records_sleeps_while_a_transaction_goes_on() {
         let (waiters, mut woken) = (FetchWaiters::default(), Woken::default());

@@ -1,5 +1,5 @@
-//! Where the consumers of a partition began to read. Until a group commits, nothing else tells a consumer that hangs at an old
-//! record from one that waits at the end.
+//! Where the consumers of a partition began to read. Until a group commits, nothing else tells a consumer that hangs at
+//! an old record from one that waits at the end.
 
 use std::sync::Weak;
 
@@ -33,7 +33,8 @@ impl FirstFetches {
         }
     }
 
-    /// Returns the lowest offset at which a client began, or 0 if it has not fetched. `None` if there was no room to note that.
+    /// Returns the lowest offset at which a client began, or 0 if it has not fetched. `None` if there was no room to
+    /// note that.
     pub(crate) fn start_of(&self, client: ClientDigest) -> Option<Offset> {
         let mut fetches = self.0.lock();
         fetches.retain(FirstFetch::is_connected);

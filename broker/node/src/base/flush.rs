@@ -2,6 +2,11 @@
 //!
 //! At most one flush runs at a time, and new requests wait for the next. The flusher never waits for a replica's lock:
 //! it leaves the number of the durable Ready in the replica's mailbox and only tries the lock (safety rule 15).
+//!
+//! One fdatasync for each partition would limit the whole node to the rate of the disk's syncs. So one flush takes the
+//! requests of all logs, and writes them to the shared journal with one sync (group commit).
+//!
+//! Invariant: the changes of one log reach the journal in the order in which they were queued.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -22,10 +27,10 @@ use crate::error::{Fatal, ReplicaError};
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
-    /// Leaves in its mailbox that all Readys up to this number are durable. `has_truncation` says whether the record of a
-    /// truncation is, too.
+    /// Leaves in its mailbox that all Readys up to this number are durable. `has_truncation` says whether the record of
+    /// a truncation is, too.
     fn flushed(&self, ready: u64, has_truncation: bool);
-    /// Acts on that.
+    /// Lets the replica act on the flush that was reported to it.
     fn step_after_flush(self: Arc<Self>, outbox: &mut dyn Outbox);
     /// Syncing the segments failed, so the log can no longer be trusted.
     fn log_failed(self: Arc<Self>, error: StorageError, outbox: &mut dyn Outbox);
@@ -34,7 +39,7 @@ pub(crate) trait FlushTarget: Send + Sync {
 /// What waits for a flush.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum FlushWaiter {
-    /// Nothing: the changes go along with the next flush.
+    /// Nothing waits: the changes go along with the next flush.
     #[default]
     Nobody,
     /// Raft waits until this Ready is durable.
@@ -80,8 +85,8 @@ pub struct FlushReport {
     waiting_bytes: usize,
 }
 
-/// The replicas whose entries a flush has made durable, and which have yet to confirm or commit them. Any thread can do that,
-/// in any order, and also during the next flush.
+/// The replicas whose entries a flush has made durable, and which have yet to confirm or commit them. Any thread can do
+/// that, in any order, and also during the next flush.
 #[derive(Default)]
 pub struct FlushedReplicas(Vec<Arc<dyn FlushTarget>>);
 
@@ -138,12 +143,12 @@ impl FlushQueue {
         self.waiting.lock().push(unflushed);
     }
 
-    /// Forgets all requests.
+    /// Drops all queued flush requests without flushing them.
     pub(crate) fn abandon(&self) {
         let _waiting = std::mem::take(&mut *self.waiting.lock());
     }
 
-    /// Whether so many bytes are unflushed that no more records should be taken.
+    /// Whether the unflushed bytes are above their limit, so that no more records should be accepted.
     pub(crate) fn is_congested(&self) -> bool {
         self.bytes.load(Ordering::Acquire) > UNFLUSHED_BYTES
     }
@@ -322,7 +327,7 @@ struct QueuedLog {
     waiting: Waiting,
 }
 
-/// What a replica waits for.
+/// What a replica is told once the flush of its log is done.
 struct Waiting {
     log: LogId,
     target: Arc<dyn FlushTarget>,

@@ -14,8 +14,8 @@ use crate::base::clock::MajorityTime;
 pub struct NodeOptions {
     /// Kafka's `node.id`.
     pub node_id: i32,
-    /// HOST:PORT of this node and of others, by id: those that form the cluster, or some of a cluster to join. May be empty for a
-    /// single node, which then cannot get peers.
+    /// HOST:PORT of this node and of others, by id: those that form the cluster, or some of a cluster to join. May be
+    /// empty for a single node, which then cannot get peers.
     pub nodes: BTreeMap<i32, String>,
     /// The data directory.
     pub data_dir: PathBuf,

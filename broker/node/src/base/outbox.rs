@@ -12,7 +12,7 @@ pub type DeferredAction = Box<dyn FnOnce() + Send>;
 pub enum Urgency {
     /// The flush may wait briefly for more changes of the same kind.
     CanWait,
-    /// At once.
+    /// The flush should start at once.
     #[default]
     Urgent,
 }

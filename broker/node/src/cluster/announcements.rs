@@ -1,7 +1,8 @@
 //! Sends this node's announcements of leaders to its peers.
 //!
-//! The nodes with a replica of the partition get an announcement at once. All others get it with the next tick, together with the
-//! other announcements of that tick. Otherwise each new leader would cost a frame for every node of the cluster.
+//! The nodes with a replica of the partition get an announcement at once. All others get it with the next tick,
+//! together with the other announcements of that tick. Otherwise each new leader would cost a frame for every node of
+//! the cluster.
 
 use std::collections::BTreeMap;
 

@@ -5,17 +5,17 @@ use uuid::Uuid;
 /// A node that has connected to this one and asked for it by its id, or that has answered at the address of a peer.
 #[derive(Clone, Debug, Default)]
 pub struct Caller {
-    /// Its node id.
+    /// The connecting node's id.
     pub node_id: i32,
-    /// Its cluster.
+    /// The id of the node's cluster.
     pub cluster_id: Uuid,
-    /// Its HOST:PORT, if an empty node may join the cluster there.
+    /// The connecting node's HOST:PORT, if an empty node may join its cluster there.
     pub address: Option<String>,
     /// The address that its cluster has for this node's id; empty if it has none. `None` if the node does not say.
     pub claimed_address: Option<String>,
     /// The state of its cluster. Release 0.5 does not say.
     pub cluster: Option<ClusterReport>,
-    /// It has a node certificate, or this node requires no logins.
+    /// Whether the connecting node has a node certificate, or this node requires no authentication.
     pub is_trusted: bool,
 }
 
@@ -29,13 +29,14 @@ pub struct ClusterReport {
     /// member.
     #[prost(bool, tag = "2")]
     pub has_controller: bool,
-    /// The counter of replica numbers in its metadata. It never falls, and each node that joins raises it.
+    /// The counter of replica numbers in the node's image. It never falls, and each node that joins raises it.
     #[prost(uint32, tag = "3")]
     pub replica_counter: u32,
 }
 
 impl Caller {
-    /// Whether its cluster has a node with this node's id at this address. Outdated DNS may also lead other callers here.
+    /// Whether its cluster has a node with this node's id at this address. Outdated DNS may also lead other callers
+    /// here.
     pub(crate) fn claims(&self, own_address: &str) -> bool {
         self.claimed_address.as_ref().is_some_and(|claimed| claimed.eq_ignore_ascii_case(own_address))
     }

@@ -1,10 +1,11 @@
 //! Forms a cluster of empty nodes, or joins an existing one.
 //!
 //! The node with the lowest id forms the cluster, once all configured nodes have answered that they are empty. If a
-//! cluster exists, an empty node joins it: as a new node, or as one that lost its disk. It needs to know only one of its nodes.
+//! cluster exists, an empty node joins it: as a new node, or as one that lost its disk. It needs to know only one of
+//! its nodes.
 //!
-//! A cluster that has grown may have nodes that a short list lacks. They keep connecting to a node that has lost its disk, so a node
-//! with a short list waits for such callers before it forms a cluster.
+//! A cluster that has grown may have nodes that a short list lacks. They keep connecting to a node that has lost its
+//! disk, so a node with a short list waits for such callers before it forms a cluster.
 //!
 //! Every node asks all others repeatedly and adopts what they answer, so lost messages and crashes do no harm.
 
@@ -46,7 +47,7 @@ pub struct Formation {
     introductions: BTreeMap<i32, Introduction>,
     /// The founders of an existing cluster that this node is joining.
     joining: Option<Vec<Founder>>,
-    /// The id of that cluster.
+    /// The id of the cluster that this node is joining.
     joining_cluster_id: Option<Uuid>,
     has_short_list: bool,
     wait: CallerWait,
@@ -100,7 +101,8 @@ impl Formation {
         }))
     }
 
-    /// Begins the wait for callers, if the list is short. Call it if other nodes can connect, and then call [`Self::tick`].
+    /// Begins the wait for callers, if the list is short. Call it if other nodes can connect, and then call
+    /// [`Self::tick`].
     pub fn wait_for_callers(&mut self) {
         if self.has_short_list && self.wait != CallerWait::Forever {
             self.wait = CallerWait::Due;
@@ -162,7 +164,7 @@ impl Formation {
         self.nodes.keys().copied().filter(|node_id| *node_id != self.identity.node_id)
     }
 
-    /// HOST:PORT of these nodes and of this one, by id.
+    /// Returns HOST:PORT of this node and of the nodes that it asks, by id.
     pub fn node_addresses(&self) -> &BTreeMap<i32, String> {
         &self.nodes
     }
@@ -230,8 +232,8 @@ impl Formation {
         let rejoins = !self.identity.founders.is_empty();
 
         if !cluster_id.is_nil() {
-            // Only a directory that the founder has listed is an initial voter. Any other may replace a lost disk, and must get a
-            // new Raft id from the controller (safety rule 12).
+            // Only a directory that the founder has listed is an initial voter. Any other may replace a lost disk, and
+            // must get a new Raft id from the controller (safety rule 12).
             if introduction.founders.contains(&self.identity.as_founder()) && !rejoins {
                 self.identity.found_cluster(self.disk.as_ref(), &self.root, cluster_id, introduction.founders)?;
                 return Ok(true);

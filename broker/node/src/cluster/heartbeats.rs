@@ -1,8 +1,9 @@
 //! Heartbeats between nodes. Sending and receiving them takes no replica's lock. When a node falls silent, the
 //! partitions that it led look for new leaders.
 //!
-//! In a large cluster, a node sends frequent heartbeats only to a few *watchers*, and rare ones to all others. A watcher that misses them
-//! tells everyone, and each node then asks the silent one itself. So the cost of an idle node does not grow with the cluster.
+//! In a large cluster, a node sends frequent heartbeats only to a few *watchers*, and rare ones to all others. A
+//! watcher that misses them tells everyone, and each node then asks the silent one itself. So the cost of an idle node
+//! does not grow with the cluster.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +38,7 @@ struct PeerState {
     /// When the node last said that its disk is full.
     full_at: Option<Monotonic>,
     follower_rate: Option<u64>,
-    /// Silent for so long that nothing is kept for the node any more.
+    /// Whether the node has been silent for [`ABANDONED_MS`], so that no segments are kept for it.
     is_abandoned: bool,
     /// DNS does not have the node's address yet, so clients cannot reach it.
     awaits_dns: bool,
@@ -54,9 +55,9 @@ pub(crate) struct HeartbeatNews {
 /// A node that has fallen silent.
 pub(crate) struct SilentNode {
     pub(crate) node_id: i32,
-    /// It had announced that it would stop.
+    /// Whether the node had announced that it would stop.
     pub(crate) is_expected: bool,
-    /// Other nodes may not notice it for a while, and should be told.
+    /// Whether other nodes may not notice the silence for a while, and should be told.
     pub(crate) is_news: bool,
 }
 
@@ -122,7 +123,8 @@ impl Heartbeats {
 
         let successor = others.partition_point(|other| *other < own);
         let count = others.len();
-        // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of them.
+        // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of
+        // them.
         let watcher_distances = [0, 1, count / 3 + 1, count * 2 / 3];
         for (position, node_id) in others.iter().enumerate() {
             let peer = peers.entry(*node_id).or_insert_with(|| PeerState {
@@ -186,8 +188,8 @@ impl Heartbeats {
         true
     }
 
-    /// Marks a node as lost without waiting for its silence. Returns `None` if that was known, otherwise whether the node had
-    /// announced that it would stop.
+    /// Marks a node as lost without waiting for its silence. Returns `None` if that was known, otherwise whether the
+    /// node had announced that it would stop.
     pub(crate) fn mark_lost(&self, node_id: i32) -> Option<bool> {
         let mut state = self.state.lock();
         let peer = state.peers.get_mut(&node_id)?;
@@ -204,7 +206,7 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_alive)
     }
 
-    /// Whether the node has been silent for so long that no segments are kept for it.
+    /// Whether a node has been silent for [`ABANDONED_MS`], so that no segments are kept for it.
     pub(crate) fn is_abandoned(&self, node_id: i32) -> bool {
         self.is_any_abandoned.load(Ordering::Relaxed)
             && self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_abandoned)
@@ -220,7 +222,7 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.is_inactive)
     }
 
-    /// Whether the node can lead and has been alive for so long that clients have connected to it again.
+    /// Whether a node can lead, and has been alive long enough for clients to have reconnected to it.
     pub(crate) fn is_stable(&self, node_id: i32) -> bool {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::is_stable)
     }
@@ -245,7 +247,8 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(|peer| peer.disk_space != DiskSpace::Enough)
     }
 
-    /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its floor.
+    /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its
+    /// floor.
     pub(crate) fn was_full_lately(&self, node_id: i32) -> bool {
         self.state.lock().peers.get(&node_id).is_some_and(PeerState::was_full_lately)
     }
@@ -278,8 +281,8 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).map_or(Monotonic(0), |peer| peer.last_heard)
     }
 
-    /// Returns the nodes that get a heartbeat now, each with the time until its next one, or 0 for the usual time. `may_be_rare` says
-    /// whether they understand rare heartbeats.
+    /// Returns the nodes that get a heartbeat now, each with the time until its next one, or 0 for the usual time.
+    /// `may_be_rare` says whether they understand rare heartbeats.
     pub(crate) fn due(&self, now: Monotonic, may_be_rare: impl FnOnce() -> bool) -> Vec<(i32, u64)> {
         let mut state = self.state.lock();
         if state.next_heartbeat > now {
@@ -352,7 +355,8 @@ mod tests {
         assert_eq!(heartbeats.node_awaiting_dns(), None);
     }
 
-    /// Heartbeats waited behind the votes of 1,700 partitions, so the two nodes that were left called each other silent.
+    /// Heartbeats waited behind the votes of 1,700 partitions, so the two nodes that were left called each other
+    /// silent.
     #[test]
     fn a_node_is_not_silent_while_its_votes_arrive() {
         let heartbeats = Heartbeats::new(1);

@@ -40,7 +40,8 @@ pub struct Identity {
     pub cluster_id: Uuid,
     /// The nodes that founded the cluster.
     pub founders: Vec<Founder>,
-    /// The id of this node's replica in the controller's Raft group. While the directory waits to rejoin, the id that it had.
+    /// The id of this node's replica in the controller's Raft group. While the directory waits to rejoin, the id that
+    /// it had.
     pub raft_id: u64,
 }
 

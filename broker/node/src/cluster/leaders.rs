@@ -1,4 +1,8 @@
-//! Which node leads which partition. Leaders announce themselves to every node, and the highest term wins.
+//! Which node leads which partition.
+//!
+//! Any node has to name the leader of any partition, also without a replica of it. Elections do not pass through the
+//! controller, so leaders announce themselves to every node, and the highest term wins. Heartbeats carry the number of
+//! the last announcement, so a node that has missed one asks for all of them again.
 
 use std::collections::BTreeMap;
 
@@ -102,7 +106,8 @@ impl Leaders {
         self.table.read().out_of_sync.get(&partition_id).cloned().unwrap_or_default()
     }
 
-    /// Announces to all nodes which replicas are not in sync with a leader on this node. A tick finds that, and its end sends it.
+    /// Announces to all nodes which replicas of a partition that this node leads are not in sync. The announcement
+    /// leaves at the end of the tick.
     pub(crate) fn announce_out_of_sync(
         &self,
         key: &ReplicaKey,

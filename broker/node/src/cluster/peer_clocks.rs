@@ -1,7 +1,7 @@
 //! Finds the majority's time among the wall clocks that heartbeats carry.
 //!
-//! The last reading of a silent node keeps counting, so a wrong clock stays outvoted while another node restarts. A node that has
-//! too few readings of its own takes the result of a peer. Such a result is never passed on.
+//! The last reading of a silent node keeps counting, so a wrong clock stays outvoted while another node restarts. A
+//! node that has too few readings of its own takes the result of a peer. Such a result is never passed on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::limits::CLOCK_TOLERANCE_MS;
 use crate::peer::frame::Heartbeat;
 use crate::peer::reports::ClockReport;
 
-/// Fewer nodes cannot outvote one.
+/// The smallest number of nodes among which a wrong clock can be outvoted.
 const LEAST_NODES: usize = 3;
 
 pub(crate) struct PeerClocks {
@@ -105,7 +105,8 @@ impl PeerClocks {
         self.majority_time.majority.adjust(majority);
     }
 
-    /// Whether this node and those that it has heard since its start are a majority. Until then, a wrong clock goes unnoticed.
+    /// Whether this node and those that it has heard since its start are a majority. Until then, a wrong clock goes
+    /// unnoticed.
     pub(crate) fn has_heard_majority(&self) -> bool {
         let state = self.state.lock();
         let heard = state.peers.keys().filter(|node_id| state.heard.contains(node_id)).count();
@@ -125,7 +126,8 @@ impl ClockReading {
     }
 }
 
-/// Whether a heartbeat answers a recent one of this node. One that has waited, as during a pause of this process, shows an old time.
+/// Whether a heartbeat answers a recent one of this node. One that has waited, as during a pause of this process, shows
+/// an old time.
 fn is_fresh(heartbeat: &Heartbeat, now: Monotonic) -> bool {
     let echo_ms = heartbeat.delays.and_then(|delays| delays.echo_ms);
     echo_ms.is_some_and(|echo_ms| now.0.abs_diff(echo_ms) <= CLOCK_TOLERANCE_MS / 2)

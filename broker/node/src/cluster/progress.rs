@@ -1,8 +1,8 @@
 //! Notices a data directory that was restored from an old copy (rule 21).
 //!
-//! Each heartbeat says how far the sender's directory has come, and how far the sender has seen the receiver's come. A node that has
-//! not been where another one saw it has forgotten votes and acknowledgements. So a starting node takes no part in Raft until it has
-//! heard from every peer, or has waited long enough for the rest.
+//! Each heartbeat says how far the sender's directory has come, and how far the sender has seen the receiver's come. A
+//! node that has not been where another one saw it has forgotten votes and acknowledgements. So a starting node takes
+//! no part in Raft until it has heard from every peer, or has waited long enough for the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +34,7 @@ struct ProgressState {
     is_run_saved: bool,
     /// The peers that this process has compared its directory with.
     peers: BTreeMap<i32, Comparison>,
-    /// When this process started, or first heard from one of them.
+    /// When this process started, or last heard from a peer for the first time.
     last_news: Monotonic,
     /// When a peer's port last refused a connection.
     refused_at: BTreeMap<i32, Monotonic>,
@@ -174,8 +174,9 @@ impl Progress {
         let before = state.peers.get(&from).copied();
 
         if let Some(seen) = lost {
-            // Once the cluster has continued with this directory, to stop would undo nothing: the peer has to. But a peer that
-            // agreed earlier shows that the running process itself was set back, with a snapshot of its virtual machine.
+            // Once the cluster has continued with this directory, to stop would undo nothing: the peer has to. But a
+            // peer that agreed earlier shows that the running process itself was set back, with a snapshot of its
+            // virtual machine.
             let is_too_late = state.is_serving && before.is_none_or(|before| before.is_old_copy);
             if !is_too_late {
                 let evidence = format!(
@@ -204,7 +205,8 @@ impl Progress {
         state.peers.insert(from, comparison);
     }
 
-    /// Remembers how far a peer's directory has come. The mark of another process counts only after that process has seen the old one.
+    /// Remembers how far a peer's directory has come. The mark of another process counts only after that process has
+    /// seen the old one.
     fn remember(&self, state: &mut ProgressState, from: i32, report: DirectoryReport) {
         let known = state.file.peers.get(&from).copied();
         if report.is_old_copy && report.replaces == known {
@@ -249,7 +251,8 @@ impl Progress {
         self.state.lock().peers.get(&node_id)?.refusal
     }
 
-    /// Whether a replica has stopped because its committed entries differ from its leader's, in this process or an earlier one.
+    /// Whether a replica has stopped because its committed entries differ from its leader's, in this process or an
+    /// earlier one.
     pub(crate) fn has_conflict(&self, raft_id: u64) -> bool {
         self.state.lock().file.conflicts.contains(&raft_id)
     }
@@ -284,8 +287,8 @@ impl Progress {
         }
     }
 
-    /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and `has_marks` that the
-    /// cluster exchanges marks.
+    /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and
+    /// `has_marks` that the cluster exchanges marks.
     pub(crate) fn unsaved(&self, is_due: bool, has_marks: bool) -> Option<ProgressFile> {
         let mut state = self.state.lock();
         let is_changed = state.is_changed || (has_marks && !state.is_run_saved);

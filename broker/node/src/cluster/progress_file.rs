@@ -1,4 +1,5 @@
-//! The file `progress`: the starts of this data directory, how far those of other nodes have come, and whether this one was refused.
+//! The file `progress`: the starts of this data directory, how far those of other nodes have come, and whether this one
+//! was refused.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,10 +13,10 @@ use crate::error::NodeError;
 use crate::limits::RUNS_KEPT;
 use crate::peer::directories::{Mark, Refusal};
 
-/// Name of the file.
+/// The name of the file that holds a [`ProgressFile`].
 pub const PROGRESS_FILE: &str = "progress";
 
-/// The content of the file.
+/// The content of the file `progress`, with which nodes detect old copies of data directories.
 #[derive(Clone, PartialEq, Message)]
 pub struct ProgressFile {
     /// The newest processes that used this directory, the oldest first.
@@ -134,7 +135,8 @@ impl ProgressFile {
         self.runs.drain(..excess);
     }
 
-    /// Whether a directory that is at `now` has been at the mark `seen`. A mark from before all runs that it remembers counts as yes.
+    /// Whether a directory that is at `now` has been at the mark `seen`. A mark from before all runs that it remembers
+    /// counts as yes.
     pub(crate) fn has_reached(&self, seen: Mark, now: Mark) -> bool {
         has_reached(&self.runs, seen, now)
     }

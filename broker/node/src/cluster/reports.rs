@@ -51,8 +51,8 @@ impl Reports {
         self.table().0.get(&node_id).is_some_and(|report| report.is_demoted)
     }
 
-    /// Whether the entries of this node reach no majority of these voters, while another of them has one without this node. If
-    /// `is_urgent`, entries that arrive slowly do not count either.
+    /// Whether the entries of this node reach no majority of these voters, while another of them has one without this
+    /// node. If `is_urgent`, entries that arrive slowly do not count either.
     pub(crate) fn needs_other_leader(&self, voters: &[i32], is_urgent: bool) -> bool {
         let table = self.table();
         let reached_by = |leader: i32| {

@@ -16,30 +16,30 @@ use crate::cluster::caller::Caller;
 /// What a node that is a whole cluster by itself knows about that cluster.
 #[derive(Clone, Debug)]
 pub struct SingleNode {
-    /// Its cluster.
+    /// The id of the node's cluster.
     pub cluster_id: Uuid,
-    /// Its HOST:PORT for other nodes.
+    /// The single node's HOST:PORT for other nodes.
     pub address: String,
     /// The other nodes in its `--nodes`.
     pub listed: BTreeSet<i32>,
     /// The other nodes that its metadata names, or whose data directories it has ever seen.
     pub known: BTreeSet<i32>,
-    /// It has founded the cluster alone, and was not recovered with `recover-cluster`.
+    /// Whether the node has founded its cluster alone, and was not recovered with `recover-cluster`.
     pub is_sole_founder: bool,
-    /// The counter of replica numbers in its metadata.
+    /// The counter of replica numbers in the node's image. It never falls, and each node that joins raises it.
     pub replica_counter: u32,
-    /// It has topics other than the internal ones.
+    /// Whether the node has topics other than the internal ones.
     pub has_topics: bool,
 }
 
 /// What a single node does about a caller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reaction {
-    /// It keeps serving.
+    /// The node keeps serving clients.
     Serve,
-    /// It serves no clients for as long as the contact lasts.
+    /// The node serves no clients for as long as the contact with the other cluster lasts.
     Pause,
-    /// It serves no clients, also after a restart.
+    /// The node serves no clients, even after a restart.
     Stop,
 }
 

@@ -24,14 +24,14 @@ pub struct StateUse {
     pub bytes: usize,
     /// The size at which new clients have to wait, if nothing else changes.
     pub max_bytes: usize,
-    /// Who has to wait now.
+    /// How much memory is left for this kind of state, which decides whether new clients have to wait.
     pub room: MemoryRoom,
 }
 
 /// The memory that grows with the number of segments on a node, including those in the bucket.
 #[derive(Clone, Copy, Debug)]
 pub struct SegmentUse {
-    /// The estimate.
+    /// The estimated memory that the segments take.
     pub bytes: usize,
     /// The size from which the node's partitions roll by size only, if nothing else changes.
     pub max_bytes: usize,
@@ -299,7 +299,8 @@ impl StateAccount {
         self.bytes = bytes;
     }
 
-    /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out all others.
+    /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out
+    /// all others.
     pub(crate) fn room(&self, has_replica: impl Fn(i32) -> bool) -> MemoryRoom {
         let memory = self.memory.current();
         if self.bytes > memory.reserve_bytes() && !memory.has_room_for_snapshot(self.bytes) {

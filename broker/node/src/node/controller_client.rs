@@ -1,4 +1,5 @@
-//! Requests to the controller, wherever it leads, and responses to other nodes' requests.
+//! Sends requests to the controller's leader, on this node or another, and submits the requests of other nodes to the
+//! controller's replica here.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

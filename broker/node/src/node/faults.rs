@@ -9,7 +9,7 @@ use crate::node::health::send_only_nodes::SendOnlyNodes;
 use crate::node::joining::other_clusters::OtherClusters;
 use crate::node::local::LocalNode;
 
-/// What this node and those that it hears report.
+/// Returns the faults of disks, links and memory that this node has found, or that its peers report.
 pub(super) fn known_faults(
     local: &LocalNode,
     self_check: &SelfCheck,
@@ -45,7 +45,7 @@ pub(super) fn known_faults(
     faults
 }
 
-/// Whether it is isolated and has no controller, so that another node may know more.
+/// Whether this node is isolated from all peers and does not lead the controller, so that its metadata may be stale.
 pub(super) fn is_cut_from_controller(local: &LocalNode, self_check: &SelfCheck) -> bool {
     self_check.is_isolated() && local.controller_node() != Some(local.node_id())
 }

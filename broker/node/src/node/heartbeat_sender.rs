@@ -1,4 +1,7 @@
-//! Heartbeats.
+//! Builds this node's heartbeats from the state of its parts, and sends them. `crate::cluster::heartbeats` decides when
+//! they are due.
+//!
+//! Invariant: sending a heartbeat takes no replica's lock, so a node that waits for its disk still counts as alive.
 
 use highwater_core::controller::operations::Mode;
 
@@ -22,7 +25,8 @@ pub(super) struct HeartbeatSender<'a> {
 }
 
 impl HeartbeatSender<'_> {
-    /// Sends waiting announcements, and a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
+    /// Sends waiting announcements, and a heartbeat if one is due. This takes no replica's lock, so a busy node still
+    /// counts as alive.
     pub(super) fn send_due(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.local.context.leaders.send_unsent(&self.local.context.peers, outbox);
         let is_urgent =
@@ -33,13 +37,14 @@ impl HeartbeatSender<'_> {
         }
     }
 
-    /// Sends a heartbeat out of turn.
+    /// Sends a heartbeat before the next regular one is due.
     pub(super) fn send_extra(&self, to: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let next_in_ms = self.local.context.heartbeats.next_in_ms(to, clock.now);
         self.send_timed(to, Heartbeat { next_in_ms, ..heartbeat }, clock, outbox);
     }
 
-    /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
+    /// Adds what a heartbeat has to tell this particular peer, and sends it. Without the report on directories, the
+    /// peer would conclude that this node has seen nothing of its directory.
     pub(super) fn send_to(&self, to: i32, mut heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
         heartbeat.announcements = self.local.context.leaders.last_announcement(to);
         heartbeat.directories = Some(self.local.context.progress.report(to, self.local.store.durable_sequence()));

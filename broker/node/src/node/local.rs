@@ -1,4 +1,7 @@
-//! Local.
+//! What every part of the node may use, and the questions that many of them ask: the newest image, a partition's
+//! leader, whether a peer is alive.
+//!
+//! State does not belong here. What only one part changes is a private field of that part.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -74,13 +77,15 @@ impl LocalNode {
         known == Some(self.context.heartbeats.incarnation)
     }
 
-    /// Whether clients may be sent to a node: this one hears it, or others have done so since this one lost it.
+    /// Whether clients may be sent to a node: it sends heartbeats to this node, or only the link between the two is
+    /// broken.
     pub(crate) fn is_reachable(&self, node_id: i32) -> bool {
         self.is_alive(node_id)
             || self.context.reports.of(self.node_id()).is_some_and(|own| own.cut_from.contains(&node_id))
     }
 
-    /// Whether a node should lead nothing that another one can lead, because its disk or its links are bad, or were so lately.
+    /// Whether a node is demoted: its disk or its links are slow or broken, or were so lately, so other nodes should
+    /// lead in its place.
     pub(crate) fn is_demoted(&self, node_id: i32) -> bool {
         self.context.reports.is_demoted(node_id)
     }

@@ -1,4 +1,30 @@
-//! The node: its identity, its store, the controller's replica, and the replicas that the image assigns to it.
+//! The whole node: it opens the data directory, holds the parts, and wires them together.
+//!
+//! A node does many things beside replicating: it watches its disk and its peers, deletes old records, moves
+//! leaderships. If all of that were methods of one type, a reader of any one would have to know the state of all.
+//!
+//! So each piece of state belongs to a *part*: a struct with private fields in one file. Work without state is a
+//! function. Both get what they need as arguments: [`LocalNode`] for the configuration, the store and the replicas, and
+//! other parts by name. Each module uses only those before it:
+//!
+//! - `replicas`, `local`: the table of replicas, and what every part may use
+//! - `space`: free disk space, and the disk limits of prefixes
+//! - `controller_client`, `quorum`: requests to the controller
+//! - `bucket`: what the node shares with the jobs of the bucket
+//! - `peers`: which nodes and processes are peers
+//! - `hosting`: creates, removes and moves replicas
+//! - `health`: checks of disks, links, clocks and memory
+//! - `joining`: registration, and the checks that this directory belongs to its cluster
+//! - `leaders`: leadership transfers
+//! - `cleanup`: retention and compaction
+//! - `coordination`: transactions, groups and queues across partitions
+//! - `maintenance`, `start_points`: background work on the store
+//! - `faults`, `heartbeat_sender`, `peer_input`: what the node tells others, and what it hears
+//!
+//! This file is long because it is the crate's interface: most methods only pass a call on to a part. The order of
+//! periodic work is here, in [`Node::tick`] and `run_periodic_tasks`.
+//!
+//! Invariant: no part can reach [`Node`]. [`Node::check_invariants`] checks the invariants of the parts themselves.
 
 pub(crate) mod bucket;
 pub(crate) mod cleanup;
@@ -171,7 +197,7 @@ pub struct Node {
     maintenance: Maintenance,
 }
 
-/// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
+/// Drops the work that waits in the context. It holds replicas or the context itself, and would keep them alive.
 impl Drop for Node {
     fn drop(&mut self) {
         self.local.context.flush.abandon();
@@ -316,8 +342,8 @@ impl Node {
         self.reconciler.has_reconciled()
     }
 
-    /// Returns why this node can never become ready, if so: the cluster continues without its directory, or its replica
-    /// of the controller's log is offline.
+    /// Returns why this node can never become ready, or `None` if it still can. Either the cluster continues without
+    /// its data directory, or its replica of the controller's log is offline.
     pub fn start_failure(&self) -> Option<NodeError> {
         if self.peer_list.is_removed(&self.local) {
             return Some(NodeError::Identity(format!(
@@ -334,7 +360,7 @@ impl Node {
 
         // Read this first: the replica records a refusal before it goes offline, and may do both right now.
         let offline = self.local.controller().state().offline?;
-        // After a disk error, [`Node::maintain`] ends the process.
+        // After a disk error, `maintain` ends the process.
         let is_of_the_disk = self.local.context.controller_failure.get().is_some();
         // A refusal is reported once it is saved.
         let is_failure = !is_of_the_disk && self.local.context.progress.may_vote() && !self.is_ready();
@@ -390,7 +416,7 @@ impl Node {
 
     // ---- The work of the threads ----
 
-    /// Runs everything that is due by now.
+    /// Runs the timers of replicas, the health checks and the periodic tasks that are due. Call it about every 50 ms.
     pub fn tick(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.disk_shares.renew_own_share(&self.local);
         self.local.context.deadlines.expire(clock, outbox);
@@ -406,7 +432,7 @@ impl Node {
         self.run_periodic_tasks(clock, outbox);
     }
 
-    /// Runs the tasks that are due.
+    /// Runs the periodic tasks, if [`PERIODIC_TASKS_MS`] have passed since their last run.
     fn run_periodic_tasks(&self, clock: Clock, outbox: &mut dyn Outbox) {
         {
             let mut next = self.next_tasks.lock();
@@ -509,7 +535,8 @@ impl Node {
         self.local.context.flush.flush_and_step(FlushScope::All, &self.local.store, outbox)
     }
 
-    /// Like [`Self::flush`], but leaves it to the caller to let the replicas take their steps.
+    /// Makes all appended entries durable, and adds their replicas to `flushed`. Unlike [`Self::flush`], it leaves it
+    /// to the caller to let those replicas act on the flush.
     pub fn flush_without_steps(
         &self,
         flushed: &mut FlushedReplicas,
@@ -518,13 +545,14 @@ impl Node {
         self.local.context.flush.flush(FlushScope::All, &self.local.store, flushed, outbox)
     }
 
-    /// Flushes the logs with few bytes, if [`Self::flush`] would make them wait for long syncs. Call it just before that.
+    /// Flushes the logs with few bytes, if [`Self::flush`] would make them wait for the long syncs of others. Call it
+    /// just before [`Self::flush`].
     pub fn flush_small_logs(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
         self.local.context.flush.flush_and_step(FlushScope::SmallLogs, &self.local.store, outbox)
     }
 
-    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns the wait before the
-    /// next one.
+    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns the wait before
+    /// the next one.
     pub fn record_flush_time(&self, report: &FlushReport, time: FlushTime) -> Option<GrowthWait> {
         self.local.context.flush.record_time(&self.local.store, report, time)
     }
@@ -590,8 +618,9 @@ impl Node {
         self.peer_input().receive(from, frame, clock, outbox)
     }
 
-    /// Handles a frame of a process that this node has not reached, and that may be a copy of the peer. Its heartbeats
-    /// only say whether the process hears any node. What a copy says about data directories would stop the real nodes.
+    /// Handles a frame from a process that this node has not connected to, and that may be a copy of the peer. Only one
+    /// fact is taken from its heartbeats: whether the process receives any. What a copy says about data directories
+    /// would stop the real nodes.
     pub fn receive_one_way(&self, from: i32, frame: Bytes, clock: Clock) -> Result<(), PeerFrameError> {
         self.peer_input().receive_one_way(from, frame, clock)
     }
@@ -601,7 +630,8 @@ impl Node {
         self.peer_input().connection_lost(node_id, clock, outbox)
     }
 
-    /// Sends waiting announcements, and a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
+    /// Sends waiting announcements, and a heartbeat if one is due. This takes no replica's lock, so a busy node still
+    /// counts as alive.
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.heartbeat_sender().send_due(clock, outbox)
     }
@@ -611,7 +641,8 @@ impl Node {
         self.local.peer_queue(node_id)
     }
 
-    /// Returns the requests to send to nodes, of which this one may be one.
+    /// Delivers the pending effects of machines, and returns the requests that the caller has to send. A request may be
+    /// addressed to this node itself.
     pub fn take_requests(&self, clock: Clock, outbox: &mut dyn Outbox) -> Vec<OutgoingRequest> {
         effects::take_requests(&self.local, &self.queues, clock, outbox)
     }
@@ -621,7 +652,8 @@ impl Node {
         self.local.context.requests.receive_response(id, response, outbox);
     }
 
-    /// Answers another node's request. `sender` has the ids that this node may have, if its certificate tells.
+    /// Answers another node's encoded request. `sender` lists the node ids that the sender's certificate allows, if it
+    /// has one.
     pub fn answer_request(
         &self,
         request: &[u8],
@@ -862,19 +894,19 @@ impl Node {
         })
     }
 
-    /// Whether a topic of this name was deleted.
+    /// Whether a topic of this name was deleted since this node started, and not created again.
     pub fn was_deleted(&self, topic: &str) -> bool {
         self.deleted_topics.contains(&self.local, topic)
     }
 
-    /// Returns the first partition that metadata still omits, for each topic that has one. It covers all images that were
-    /// taken before the call. A partition that has been listed stays so.
+    /// Returns, by topic id, the first new partition that metadata omits because it has never had a leader. The result
+    /// covers every image that the caller read before the call. A partition that has been listed stays listed.
     pub fn unlisted_partitions(&self, now: Monotonic) -> BTreeMap<Uuid, i32> {
         self.new_partitions.unlisted(&self.local, now)
     }
 
-    /// Handles received pieces, and drops transfers that have timed out. Reads and writes files, so call it from the
-    /// maintenance thread.
+    /// Stores the received pieces of segment transfers, and drops transfers that have timed out. It reads and writes
+    /// files, so call it from the maintenance thread.
     pub fn continue_transfers(&self, clock: Clock, outbox: &mut dyn Outbox) {
         transfer::continue_transfers(&self.local, &self.reconciler, clock, outbox)
     }
@@ -889,7 +921,7 @@ impl Node {
         leader_transfer::request_leader_transfers(&self.local, requested, outbox)
     }
 
-    /// Whether this node is unfit to lead, and has just found that it leads no partition.
+    /// Whether this node is unfit to lead, and led no partition at the last run of the periodic tasks.
     pub fn has_handed_over(&self) -> bool {
         self.leader_balance.has_handed_over()
     }
@@ -928,17 +960,17 @@ impl Node {
         controller_client::send_to_controller(&self.local, request, clock, outbox)
     }
 
-    /// The highest commit index that the controller's leader has told this node with a reply.
+    /// The highest commit index of the controller's log that its leader has sent to this node in a reply.
     pub fn told_index(&self) -> Index {
         Index(self.local.context.controller_commit.load(Ordering::Acquire))
     }
 
-    /// Whether the image includes an entry of the controller.
+    /// Whether this node's image includes the entry at `index` of the controller's log.
     pub fn image_includes(&self, index: Index) -> bool {
         self.local.controller().published_index().is_some_and(|published| published >= index)
     }
 
-    /// Returns the status, from the leader on whichever node.
+    /// Returns the status of the controller's Raft group, as its leader on this or another node reports it.
     pub fn quorum(&self, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Quorum> {
         quorum::request_quorum(&self.local, clock, outbox)
     }
@@ -950,12 +982,13 @@ impl Node {
         self.local.is_alive(node_id)
     }
 
-    /// Whether a node has been alive for so long that clients have connected to it. This node counts as stable.
+    /// Whether a node has been alive long enough for clients to have reconnected to it. This node counts as stable.
     pub fn is_stable(&self, node_id: i32) -> bool {
         node_id == self.local.node_id() || self.local.context.heartbeats.is_stable(node_id)
     }
 
-    /// Whether clients may be sent to a node: this one hears it, or others have done so since this one lost it.
+    /// Whether clients may be sent to a node: it sends heartbeats to this node, or only the link between the two is
+    /// broken.
     pub fn is_reachable(&self, node_id: i32) -> bool {
         self.local.is_reachable(node_id)
     }
@@ -969,12 +1002,13 @@ impl Node {
         leaving
     }
 
-    /// Returns the addresses of all nodes, this one included. When they change, the outbox is told that requests wait.
+    /// Returns the peer addresses of all nodes, this one included. A change calls [`Outbox::notify_requests`].
     pub fn node_addresses(&self) -> NodeAddresses {
         self.peer_list.addresses()
     }
 
-    /// Notes whether a node runs at an address that its name does not have yet. It gets no leaderships back meanwhile.
+    /// Notes whether a node's DNS name still resolves to an old address. Until it has the new one, the node gets no
+    /// leaderships back.
     pub fn set_awaits_dns(&self, node_id: i32, awaits_dns: bool) {
         self.local.context.heartbeats.set_awaits_dns(node_id, awaits_dns);
     }
@@ -984,7 +1018,8 @@ impl Node {
         self.local.context.heartbeats.node_awaiting_dns()
     }
 
-    /// Whether the cluster has removed this node, which should stop. A node that was away then learns that from another node's list.
+    /// Whether the cluster has removed this node, which should then stop. A node that was down at that time learns it
+    /// from a peer's list of nodes.
     pub fn is_removed(&self) -> bool {
         self.peer_list.is_removed(&self.local)
     }
@@ -994,27 +1029,28 @@ impl Node {
         self.local.context.heartbeats.incarnation
     }
 
-    /// Returns which processes have used this data directory, and how far it has come.
+    /// Returns the recent starts of this data directory, and how far its journal has come. Peers use it to detect an
+    /// old copy.
     pub fn directory_history(&self) -> DirectoryHistory {
         self.local.context.progress.history(self.local.store.durable_sequence())
     }
 
-    /// Notes that a process has accepted a connection of this node.
+    /// Notes that a peer's process has accepted an outgoing connection from this node.
     pub fn note_reached(&self, node_id: i32, incarnation: u64) {
         self.peer_processes.note_reached(node_id, incarnation)
     }
 
-    /// Notes that this node has accepted a connection of a process.
+    /// Notes that this node has accepted an incoming connection from a peer's process.
     pub fn note_accepted(&self, node_id: i32, incarnation: u64) {
         self.peer_processes.note_accepted(node_id, incarnation)
     }
 
-    /// Returns what this node accepts from a process now.
+    /// Returns which messages this node accepts from the process `incarnation` of a peer.
     pub fn peer_access(&self, node_id: i32, incarnation: u64) -> PeerAccess {
         self.peer_processes.access(&self.local, node_id, incarnation)
     }
 
-    /// Whether this node has seen the data directory of a peer in a state that is not in this history.
+    /// Whether a peer runs on an old copy of its data directory: this node has seen it in a state that `history` lacks.
     pub fn is_old_copy(&self, node_id: i32, history: &DirectoryHistory) -> bool {
         self.local.context.progress.mark_of(node_id).is_some_and(|seen| history.lacks(seen))
     }
@@ -1024,32 +1060,34 @@ impl Node {
         self.local.context.heartbeats.last_heard(node_id)
     }
 
-    /// Notes that a peer takes this directory for an old copy. A starting node does not vote while that lasts (safety
-    /// rule 21).
+    /// Notes that a peer has rejected this data directory as an old copy. A starting node does not vote while such
+    /// rejections continue (safety rule 21).
     pub fn note_rejected_as_old_copy(&self, now: Monotonic) {
         self.local.context.progress.wait_again(now);
     }
 
     /// Whether clients may be sent to the addresses with which a broker has registered. In a copy of a cluster, they
-    /// are those of the original until the broker registers again. A node of the original may accept a connection of the
-    /// copy, but opens none to it.
+    /// are those of the original until the broker registers again. A node of the original may accept a connection of
+    /// the copy, but opens none to it.
     pub fn has_current_addresses(&self, broker: &Broker) -> bool {
         self.peer_processes.has_current_addresses(&self.local, broker)
     }
 
     // ---- Membership in the cluster ----
 
-    /// Returns what keeps the cluster below [`BASE_LEVEL`] and what the operator can do, if it needs the operator.
+    /// Returns why `highwater.version` stays below the base level and what the operator can do, or `None` if no
+    /// operator is needed.
     pub fn base_level_obstacle(&self) -> Option<String> {
         base_level::base_level_obstacle(&self.local)
     }
 
-    /// Why another node has exited, if it said so before.
+    /// Why another node has refused to run with its data directory, if it told this node before it exited.
     pub fn refusal_of(&self, node_id: i32) -> Option<Refusal> {
         self.local.context.progress.refusal_of(node_id)
     }
 
-    /// Handles a node that has connected or answered, and may belong to another cluster.
+    /// Handles a node that has connected or answered and may belong to another cluster. This node stops serving if the
+    /// contact shows that it is a second cluster.
     pub fn receive_caller(&self, caller: &Caller, now: Monotonic) {
         self.other_clusters.receive_caller(&self.local, &self.reconciler, caller, now)
     }
@@ -1069,7 +1107,7 @@ impl Node {
         self.other_clusters.why_second_cluster(&self.local)
     }
 
-    /// Returns the address at which this cluster has a node; empty if only the configuration names that node.
+    /// Returns the peer address that the cluster has for a node. It is empty if only the configuration names that node.
     pub fn claimed_address(&self, node_id: i32) -> String {
         other_clusters::claimed_address(&self.local, node_id)
     }
@@ -1081,12 +1119,14 @@ impl Node {
 
     // ---- Health ----
 
-    /// Whether so many bytes are unflushed or unsynced that the broker should take no records at all.
+    /// Whether the unflushed or unsynced bytes are above their limit, so that the broker should apply backpressure to
+    /// all producers.
     pub fn is_congested(&self) -> bool {
         self.local.context.flush.is_congested() || self.local.store.above_unsynced_limit()
     }
 
-    /// Whether a node should lead nothing that another one can lead, because its disk or its links are bad, or were so lately.
+    /// Whether a node is demoted: its disk or its links are slow or broken, or were so lately, so other nodes should
+    /// lead in its place.
     pub fn is_set_aside(&self, node_id: i32) -> bool {
         self.local.is_demoted(node_id)
     }
@@ -1101,7 +1141,7 @@ impl Node {
         self.local.context.flush.appended_bytes()
     }
 
-    /// The most ticks in a row that a replica has missed until now, because the holder of its lock is blocked.
+    /// The largest number of ticks in a row that any replica is missing now, because the holder of its lock is blocked.
     pub fn missed_ticks(&self) -> u32 {
         self.local.context.deadlines.missed_ticks()
     }
@@ -1111,17 +1151,19 @@ impl Node {
         &self.local.options.majority_time
     }
 
-    /// Whether a node that runs gets nothing over this connection. A proxy or a firewall may have lost it, so a new one may help.
+    /// Whether a live peer receives nothing over the connection for `lane`. A proxy or a firewall may have dropped the
+    /// connection, so reconnecting may help.
     pub fn is_connection_dead(&self, to: i32, lane: Lane) -> bool {
         link_check::is_connection_dead(&self.local, &self.stuck_disks, to, lane)
     }
 
-    /// Tells the node what its process uses. Without that, it counts only the state of its machines.
+    /// Tells the node how much memory its process uses. Without this call, the node counts only the state of its
+    /// machines.
     pub fn set_measured_memory(&self, memory: MemoryUse) {
         memory_check::set_measured_memory(&self.local, memory)
     }
 
-    /// Returns what the fullest node of the cluster has left for schemas and the like.
+    /// Returns the free memory, in bytes, of the node that has the least left for metadata such as schemas.
     pub fn least_free_bytes(&self) -> usize {
         self.local.context.memory.free_memory(self.local.node_id()).least_bytes.expect("this node has a report")
     }
@@ -1143,7 +1185,8 @@ impl Node {
         memory_check::reserve_for_controller(&self.local, request, now)
     }
 
-    /// Notes that this node has given up a message of another node, for which it lacked this much memory.
+    /// Notes that this node has dropped a peer's message of `bytes` bytes for lack of memory. Its heartbeats report
+    /// that for a while.
     pub fn note_missing_memory(&self, bytes: usize, now: Monotonic) {
         self.self_check.note_missing_memory(bytes, now)
     }
@@ -1153,12 +1196,14 @@ impl Node {
         self.local.context.memory.segment_use()
     }
 
-    /// Has idle producers forgotten, and logs what is short. Call it about once a second.
+    /// Logs each kind of state whose memory is nearly used up, and expires idle producers early if theirs is. Call it
+    /// about once a second.
     pub fn check_memory(&self, now: Monotonic, outbox: &mut dyn Outbox) {
         self.memory_check.check(&self.local, now, outbox)
     }
 
-    /// Finds the partitions that have lately rejected a new producer, and logs each when it begins. Call it about once a second.
+    /// Finds the partitions that have lately rejected a new producer, and logs each when it begins. Call it about once
+    /// a second.
     pub fn check_producer_limits(&self, now: Monotonic) {
         self.memory_check.check_producer_limits(&self.local, now)
     }
@@ -1173,8 +1218,8 @@ impl Node {
         self.stuck_disks.set(&self.local, node_id, is_stuck)
     }
 
-    /// Whether this node has to give up its leaderships for a slow disk, and a write keeps it from that. The disk then counts
-    /// as stuck.
+    /// Whether a blocked write keeps this node from transferring its leaderships away from its slow disk. The disk then
+    /// counts as stuck.
     pub fn is_handover_blocked(&self) -> bool {
         self.stuck_disks.is_handover_blocked()
     }
@@ -1184,17 +1229,19 @@ impl Node {
         self.stuck_disks.contains(node_id)
     }
 
-    /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
+    /// Whether the peers treat this node as lost and lead in its place, because its disk is stuck or it receives no
+    /// heartbeats.
     pub fn is_deposed(&self) -> bool {
         self.stuck_disks.is_deposed(&self.local)
     }
 
-    /// What this node and those that it hears report.
+    /// Returns the faults of disks, links and memory that this node has found, or that its peers report.
     pub fn known_faults(&self) -> BTreeSet<NodeFault> {
         faults::known_faults(&self.local, &self.self_check, &self.send_only_nodes, &self.other_clusters)
     }
 
-    /// Whether it is isolated and has no controller, so that another node may know more.
+    /// Whether this node is isolated from all peers and does not lead the controller, so that its metadata may be
+    /// stale.
     pub fn is_cut_from_controller(&self) -> bool {
         faults::is_cut_from_controller(&self.local, &self.self_check)
     }
@@ -1206,17 +1253,19 @@ impl Node {
         full_disks::check_space(&self.local.store)
     }
 
-    /// Returns the account of a limit.
+    /// Returns the account that tracks a prefix's use of this disk limit, and creates it if there is none.
     pub fn disk_account(&self, limit: &DiskLimit) -> Arc<DiskAccount> {
         self.disk_accounts.account(limit)
     }
 
-    /// Asks the other nodes what they use of these limits.
+    /// Begins to measure the prefixes of these disk limits, by asking the other live nodes how much space their
+    /// replicas use.
     pub fn begin_measurement(&self, limits: &[DiskLimit], now: Monotonic, outbox: &mut dyn Outbox) -> DiskMeasurement {
         self.disk_accounts.begin_measurement(&self.local, limits, now, outbox)
     }
 
-    /// Updates the accounts with the answers that have come. Returns the use of each limit.
+    /// Finishes a measurement with the answers that have arrived, and updates the accounts. Returns the use of each
+    /// disk limit, in the order in which they were given.
     pub fn finish_measurement(&self, measurement: DiskMeasurement, answers: Vec<DiskUse>) -> Vec<MeasuredUse> {
         self.disk_accounts.finish_measurement(&self.local, measurement, answers)
     }
@@ -1231,7 +1280,7 @@ impl Node {
         self.disk_accounts.forget_old_measurements(&self.local)
     }
 
-    /// Returns whether a prefix near its disk limit has asked for [`Node::erase_trimmed`] since the last call.
+    /// Returns whether a prefix near its disk limit has asked for its trimmed records to be erased since the last call.
     pub fn take_erasure_request(&self) -> bool {
         self.disk_accounts.take_erasure_request()
     }
@@ -1246,7 +1295,8 @@ impl Node {
         full_disks::is_full(&self.local, node_id)
     }
 
-    /// Whether retention should run without waiting for its interval. A full follower depends on its leader for that.
+    /// Whether retention should run before its interval has passed, because this node or a peer is short of disk space.
+    /// A full follower depends on its leader to move the log start.
     pub fn is_retention_urgent(&self) -> bool {
         full_disks::is_retention_urgent(&self.local)
     }
@@ -1256,7 +1306,8 @@ impl Node {
         full_disks::why_no_space(&self.local, key)
     }
 
-    /// Asks all brokers that are alive. Each lists all its replicas, or only those of partitions that are moving.
+    /// Asks each live broker for its disk usage. The answers list all replicas if `of_all_replicas`, otherwise only
+    /// those of moving partitions.
     pub fn request_usage(&self, of_all_replicas: bool, outbox: &mut dyn Outbox) -> BTreeMap<i32, Reply<NodeUsage>> {
         usage::request_usage(&self.local, of_all_replicas, outbox)
     }
@@ -1294,13 +1345,14 @@ impl Node {
         self.compactions.running_count()
     }
 
-    /// Rolls the compacted partitions that are led here and need it. Call it about once a second.
+    /// Seals the active segment of each compacted partition that this node leads, if it is overdue for compaction or a
+    /// disk is full. Call it about once a second.
     pub fn roll_for_compaction(&self, wall: Timestamp, outbox: &mut dyn Outbox) {
         compaction_rolls::roll_for_compaction(&self.local, wall, outbox)
     }
 
-    /// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk is
-    /// nearly full. Call it about once a second.
+    /// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk
+    /// is nearly full. Call it about once a second.
     pub fn apply_local_retention(&self, clock: Clock, outbox: &mut dyn Outbox) {
         local_retention::apply_local_retention(&self.local, &self.tiering_status, &self.local_copies, clock, outbox)
     }
@@ -1311,8 +1363,9 @@ impl Node {
         retention::apply_retention(&self.local, &self.disk_accounts, clock, outbox)
     }
 
-    /// Applies retention to the partitions whose prefix is near its limit. At the limit, it also seals the compacted ones, whose
-    /// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
+    /// Applies retention to the partitions whose prefix is near its disk limit. At the limit, it also seals the active
+    /// segments of compacted partitions, which have the newest tombstones. Errors are left to the next regular run of
+    /// retention.
     pub fn free_space_of_full_prefixes(&self, clock: Clock, outbox: &mut dyn Outbox) {
         retention::free_space_of_full_prefixes(&self.local, &self.disk_accounts, clock, outbox)
     }
@@ -1323,12 +1376,14 @@ impl Node {
         retention::trim_all(&self.local, &self.disk_accounts)
     }
 
-    /// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.
+    /// Deletes the segments of partitions whose log start has moved past their first offset, for example by
+    /// DeleteRecords. Errors are left to the next regular run of retention.
     pub fn trim_moved(&self, outbox: &mut dyn Outbox) {
         trim::trim_moved(&self.local, &self.disk_accounts, outbox)
     }
 
-    /// Seals or rewrites the cut segments that are due. Several threads may call it.
+    /// Erases trimmed records from segments that also have later records, once their pause is over: it seals such a
+    /// segment, and a later call rewrites it. Several threads may call it.
     pub fn erase_trimmed(&self, clock: Clock, throttle: Throttle<'_>, outbox: &mut dyn Outbox) {
         self.trimmed_records.erase(&self.local, &self.disk_accounts, &self.compactions, clock, throttle, outbox)
     }
@@ -1355,7 +1410,7 @@ impl Node {
         &self.backup_tasks
     }
 
-    /// Sends a request to a node, which may be this one.
+    /// Asks a node, which may be this one, to begin a backup task or to report its progress.
     pub fn ask_for_task(&self, node_id: i32, request: TaskRequest, outbox: &mut dyn Outbox) -> Reply<TaskResponse> {
         backup_tasks::ask_for_task(&self.local, node_id, request, outbox)
     }
@@ -1365,17 +1420,17 @@ impl Node {
         self.backup_tasks.open_tasks(id, term)
     }
 
-    /// Changes the report of a task, unless it is forgotten.
+    /// Changes the progress report of a backup task. Does nothing if the task has expired.
     pub fn report_task(&self, id: PartitionId, task_id: u64, change: impl FnOnce(&mut TaskReport)) {
         self.backup_tasks.report(id, task_id, change)
     }
 
-    /// Has a partition reject records for a task, unless that has ended meanwhile.
+    /// Closes a partition to producers until `until`, on behalf of a backup task. Does nothing if that task has ended.
     pub(crate) fn close_for_task(&self, id: PartitionId, task_id: u64, until: Monotonic) {
         self.backup_tasks.close_partition(&self.local, id, task_id, until)
     }
 
-    /// Uses what this node knows about the objects of a partition's local files.
+    /// Calls `act` with the results of the last checks of the objects whose files this node has for a partition.
     pub(crate) fn with_presences<T>(&self, id: PartitionId, act: impl FnOnce(&mut Presences) -> T) -> T {
         self.local_copies.with_presences(&self.local, id, act)
     }
@@ -1385,12 +1440,12 @@ impl Node {
         self.tiering_status.bucket_status()
     }
 
-    /// Says which objects are gone, if the leader of a partition on this node has found that.
+    /// Describes objects that are missing from the bucket, if a leader on this node has found any.
     pub fn missing_objects(&self) -> Option<String> {
         self.tiering_status.missing_objects()
     }
 
-    /// Returns where the records of a replica are. Asks neither disk nor bucket.
+    /// Returns how many of a replica's records are on the disk and in the bucket. It reads neither.
     pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
         self.tiering_status.remote_status(replica)
     }
@@ -1402,7 +1457,8 @@ impl Node {
         &self.producer_ids
     }
 
-    /// Sends a request to the leader of a partition of `__consumer_offsets`. Without an answer, the caller tries again.
+    /// Asks the leader of a partition of `__consumer_offsets` to read or set the offsets of its groups. Resolves to
+    /// `None` without a complete answer; the caller then retries.
     pub fn ask_about_groups(
         &self,
         request: GroupsRequest,
@@ -1417,7 +1473,8 @@ impl Node {
         self.hanging.aborted_count()
     }
 
-    /// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not answer.
+    /// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not
+    /// answer.
     pub fn find_hanging(
         &self,
         candidates: Vec<Candidate>,
@@ -1426,7 +1483,8 @@ impl Node {
         hanging::find_hanging(&self.local, candidates, outbox)
     }
 
-    /// Aborts a transaction that [`Self::find_hanging`] has returned. The result is false if it has changed or ended since.
+    /// Aborts a transaction that `find_hanging` has returned. Resolves to `false` if the transaction has changed or
+    /// ended since.
     pub fn abort_hanging(
         &self,
         candidate: Candidate,
@@ -1436,17 +1494,19 @@ impl Node {
         hanging::abort_hanging(&self.local, candidate, clock, outbox)
     }
 
-    /// Returns the lag as the replica on this node knows it, if there is one. A follower may be slightly behind.
+    /// Returns the consumer lag at `offset`, or `None` if this node has no replica of the partition. A follower may be
+    /// slightly behind.
     pub fn lag(&self, topic: Uuid, partition: i32, offset: i64) -> Option<Lag> {
         lag::lag_of(&self.local, topic, partition, offset)
     }
 
-    /// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
+    /// Returns the consumer lag at a position, which may name a term or a client. Records that have replaced lost ones
+    /// of that term count as unread, even below the offset (queue rule 5).
     pub fn lag_at(&self, position: &PartitionOffset) -> Option<Lag> {
         lag::lag_at(&self.local, position)
     }
 
-    /// Asks the leaders on other nodes, with one request each.
+    /// Asks the leaders on other nodes for the consumer lag at these positions, with one request for each node.
     pub fn request_lags(&self, positions: Vec<PartitionOffset>, outbox: &mut dyn Outbox) -> Vec<Reply<Lags>> {
         lag::request_lags(&self.local, positions, outbox)
     }
@@ -1473,7 +1533,7 @@ impl Node {
         self.queues.queues_with_dead_letters()
     }
 
-    /// Returns what the queues that this node has led have dropped.
+    /// Returns how many records were dropped from queues while this node led their partitions.
     pub fn dropped_records(&self) -> DroppedCounts {
         self.queues.dropped_records(&self.local)
     }

@@ -1,4 +1,10 @@
-//! Input from other nodes: their frames and heartbeats, and what happens when they are lost.
+//! Handles the frames of other nodes, and notices when a node falls silent.
+//!
+//! Raft messages go to their replicas. A heartbeat updates what the parts know about its sender. A peer that sends
+//! heartbeats but cannot work, because its disk is stuck or it receives nothing, is treated as lost, so that its
+//! partitions elect other leaders.
+//!
+//! Invariant: Raft gets no input until the peers have compared this node's data directory (safety rule 21).
 
 use bytes::Bytes;
 use highwater_protocol::ids::PartitionId;
@@ -50,7 +56,8 @@ impl PeerInput<'_> {
                 if !self.local.context.progress.may_vote() => {}
             PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) if self.stuck_disks.ignores(from) => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
-                // The next heartbeat may wait behind thousands of these. Entries take other connections, and their responses are paced.
+                // The next heartbeat may wait behind thousands of these. Entries take other connections, and their
+                // responses are paced.
                 if !matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgAppendResponse) {
                     self.local.context.heartbeats.postpone_silence(from, clock.now);
                 }
@@ -91,8 +98,9 @@ impl PeerInput<'_> {
         Ok(())
     }
 
-    /// Handles a frame of a process that this node has not reached, and that may be a copy of the peer. Its heartbeats
-    /// only say whether the process hears any node. What a copy says about data directories would stop the real nodes.
+    /// Handles a frame from a process that this node has not connected to, and that may be a copy of the peer. Only one
+    /// fact is taken from its heartbeats: whether the process receives any. What a copy says about data directories
+    /// would stop the real nodes.
     pub(super) fn receive_one_way(&self, from: i32, frame: Bytes, clock: Clock) -> Result<(), PeerFrameError> {
         if let PeerMessage::Heartbeat(heartbeat) = PeerMessage::decode(frame)? {
             let is_send_only = heartbeat.report.as_ref().is_some_and(|report| report.is_send_only);

@@ -11,7 +11,7 @@ use crate::peer::messages::{PeerRequest, PeerResponse, Quorum, QuorumMember};
 use crate::replica::replies::Reply;
 use crate::replica::status::ReplicaProgress;
 
-/// Returns the status, from the leader on whichever node.
+/// Returns the status of the controller's Raft group, as its leader on this or another node reports it.
 pub(super) fn request_quorum(local: &LocalNode, clock: Clock, outbox: &mut dyn Outbox) -> Reply<Quorum> {
     match local.leader(Uuid::nil(), 0) {
         Some(leader) if leader.node_id != local.node_id() => {
@@ -21,7 +21,7 @@ pub(super) fn request_quorum(local: &LocalNode, clock: Clock, outbox: &mut dyn O
     }
 }
 
-/// Returns the status if the controller leads on this node.
+/// Returns the status of the controller's Raft group. Fails unless this node leads it.
 pub(super) fn local_quorum(local: &LocalNode, clock: Clock) -> Result<Quorum, ReplicaError> {
     let controller = local.controller();
     let epoch = controller.state().epoch;

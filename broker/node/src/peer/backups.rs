@@ -10,21 +10,21 @@ pub const CLUSTER_STATE: PartitionId = (Uuid::nil(), -1);
 /// What to do for a partition. Its leader does it, unless a kind says otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum TaskKind {
-    /// Only tell how far its backup is.
+    /// Only report how far the partition's backup has come.
     Report = 0,
-    /// Look for its objects, and replace bad pieces.
+    /// Check that the partition's objects exist, and replace bad pieces.
     Verify = 1,
     /// Look for the partition's objects, read all their bytes, and replace bad pieces.
     VerifyBytes = 2,
-    /// Verify it, and back up all that is acknowledged.
+    /// Verify the partition's objects, and back up all acknowledged records.
     BackUp = 3,
     /// Reject records for a while, because the topic is about to be deleted.
     Close = 4,
-    /// Close it and back it up, without waiting for open transactions.
+    /// Close the partition to producers and back it up, without waiting for open transactions.
     BackUpLast = 5,
     /// Each replica uploads the lost objects whose files it has.
     UploadAgain = 6,
-    /// Verify it, and replace the pieces that have deleted records.
+    /// Verify the partition's objects, and replace the pieces that have deleted records.
     Renew = 7,
     /// End the task with the same id, so that the partition takes records again, unless another task has closed it.
     Reopen = 8,
@@ -39,12 +39,12 @@ pub struct TaskRequest {
     /// What to do.
     #[prost(enumeration = "TaskKind", tag = "2")]
     pub kind: i32,
-    /// Only their ids count, and what they have lost.
+    /// The partitions to work on. Only the id and the lost ranges of each report are read.
     #[prost(message, repeated, tag = "3")]
     pub partitions: Vec<TaskReport>,
 }
 
-/// The answer.
+/// A node's answer to a request for a backup task.
 #[derive(Clone, PartialEq, Message)]
 pub struct TaskResponse {
     /// One for each partition of the request.
@@ -62,10 +62,10 @@ pub struct TaskReport {
     topic_id: Vec<u8>,
     #[prost(int32, tag = "2")]
     partition: i32,
-    /// Whether it has finished.
+    /// Whether the task has finished for this partition.
     #[prost(bool, tag = "3")]
     pub is_done: bool,
-    /// Why it makes no progress.
+    /// Why the task makes no progress for this partition.
     #[prost(string, optional, tag = "4")]
     pub obstacle: Option<String>,
     /// How far the backup is.
@@ -74,27 +74,28 @@ pub struct TaskReport {
     /// The number of objects that were checked.
     #[prost(uint64, tag = "6")]
     pub objects: u64,
-    /// Their length.
+    /// The bytes of the objects that were checked.
     #[prost(uint64, tag = "7")]
     pub bytes: u64,
-    /// The number of those that were bad, and are replaced.
+    /// The number of checked objects that were bad, and are replaced.
     #[prost(uint64, tag = "8")]
     pub replaced: u64,
     /// The number of those that are still bad.
     #[prost(uint64, tag = "9")]
     pub lost_objects: u64,
-    /// Their offsets, in order. If there are many ranges, the last one spans all that are left.
+    /// The offsets of the lost records, in order. If there are many ranges, the last one spans all that are left.
     #[prost(message, repeated, tag = "10")]
     pub lost: Vec<LostRange>,
 }
 
-/// Says that a partition had no records beyond an offset at some time. It is stored in the bucket, so its fields never change.
+/// Says that a partition had no records beyond an offset at some time. It is stored in the bucket, so its fields never
+/// change.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Reach {
-    /// The end of its backup.
+    /// The offset after the last record in the partition's backup.
     #[prost(int64, tag = "1")]
     pub next_offset: i64,
-    /// The time.
+    /// The time before which all committed records are in the backup, in ms since 1970.
     #[prost(int64, tag = "2")]
     pub complete_at: i64,
 }
@@ -102,10 +103,10 @@ pub struct Reach {
 /// Offsets whose objects are gone or damaged.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct LostRange {
-    /// The first.
+    /// The first lost offset.
     #[prost(int64, tag = "1")]
     pub first: i64,
-    /// The one after the last.
+    /// The offset after the last lost one.
     #[prost(int64, tag = "2")]
     pub next: i64,
 }
@@ -116,7 +117,7 @@ impl TaskReport {
         Self { topic_id: topic_id.as_bytes().to_vec(), partition, ..Self::default() }
     }
 
-    /// Returns its partition.
+    /// Returns the partition that this report is about.
     pub fn id(&self) -> PartitionId {
         (Uuid::from_slice(&self.topic_id).unwrap_or_default(), self.partition)
     }

@@ -26,8 +26,8 @@ pub struct DirectoryReport {
     /// A mark of an earlier process that the receiver remembers, and may replace by `sender`.
     #[prost(message, optional, tag = "3")]
     pub replaces: Option<Mark>,
-    /// The sender's directory never came to that mark, and the cluster has continued with it. The receiver may have records that
-    /// the cluster lacks.
+    /// The sender's directory never came to that mark, and the cluster has continued with it. The receiver may have
+    /// records that the cluster lacks.
     #[prost(bool, tag = "4")]
     pub is_old_copy: bool,
     /// Why the sender is about to exit.

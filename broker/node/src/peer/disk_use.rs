@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 
-/// The use of one node.
+/// The disk space that the topics under a prefix limit use on one node.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct DiskUse {
     /// The bytes that it has admitted or is about to admit, and that may be in no log yet, by prefix.
@@ -19,7 +19,7 @@ pub struct DiskUse {
 pub(crate) struct TopicSizes {
     #[prost(bytes = "vec", tag = "1")]
     pub(crate) topic_id: Vec<u8>,
-    /// By partition.
+    /// The bytes of each replica, by partition number.
     #[prost(btree_map = "int32, uint64", tag = "2")]
     pub(crate) bytes: BTreeMap<i32, u64>,
 }

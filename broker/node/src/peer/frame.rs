@@ -24,7 +24,7 @@ pub const LENGTH_BYTES: usize = 4;
 /// An encoded frame in pieces, so that entries are not copied.
 #[derive(Clone, Debug)]
 pub struct Frame {
-    /// With the two lengths before it.
+    /// The encoded header, preceded by the lengths of the frame and of the header.
     header: Bytes,
     entries: Vec<Bytes>,
 }
@@ -86,7 +86,7 @@ pub enum PeerFrameError {
     Entry {
         /// The entry's index.
         index: u64,
-        /// What is wrong with it.
+        /// What is wrong with the entry.
         error: FrameError,
     },
 }
@@ -187,7 +187,8 @@ pub struct Heartbeat {
     /// The sender wants a heartbeat at once.
     #[prost(bool, tag = "7")]
     pub asks_for_heartbeat: bool,
-    /// How much space the sender's disk has. Older releases ignore this and the next field, and need no feature level for that.
+    /// How much space the sender's disk has. Older releases ignore this and the next field, and need no feature level
+    /// for that.
     #[prost(enumeration = "DiskSpace", tag = "8")]
     pub disk_space: i32,
     /// The `follower.replication.throttled.rate` that the sender was started with.
@@ -205,7 +206,8 @@ pub struct Heartbeat {
     /// What the sender has got from the receiver, over the lane with the number 0.
     #[prost(message, optional, tag = "13")]
     pub link: Option<LinkReport>,
-    /// The same for the next lanes, up to the last one that was used. Release 0.3 sends none, and later ones at least one.
+    /// What the sender has received on each further lane for entries, up to the last one that was used. Release 0.3
+    /// sends none, and later ones at least one.
     #[prost(message, repeated, tag = "14")]
     pub other_links: Vec<LinkReport>,
     /// What delays the sender's responses. Older releases neither send nor read this.
@@ -217,7 +219,8 @@ pub struct Heartbeat {
     /// How much memory the sender has left for the state of its replicas.
     #[prost(message, optional, boxed, tag = "17")]
     pub memory: Option<Box<MemoryReport>>,
-    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this and all below.
+    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this
+    /// and all below.
     #[prost(uint64, optional, tag = "40")]
     pub disk_share: Option<u64>,
     /// The bytes of entries that the sender has for the receiver, and that the receiver has not confirmed.
@@ -234,7 +237,8 @@ pub struct DelayReport {
     /// The sender's monotonic clock.
     #[prost(uint64, tag = "1")]
     pub(crate) clock_ms: u64,
-    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that clock.
+    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that
+    /// clock.
     #[prost(uint64, optional, tag = "2")]
     pub(crate) echo_ms: Option<u64>,
     /// The longest time for which a replica of the sender has been waiting for a flush.
@@ -250,7 +254,7 @@ pub enum DiskSpace {
     Enough = 0,
     /// The disk's free space is below its floor: the node's leaders reject records.
     OnlyForFollowers = 1,
-    /// Its followers are about to go offline, or have done so.
+    /// The disk is too full even for followers: they are about to go offline, or have done so.
     Exhausted = 2,
 }
 

@@ -18,10 +18,10 @@ pub struct GroupsRequest {
     /// The groups of a deleted topic that comes back.
     #[prost(message, repeated, tag = "4")]
     pub resumed: Vec<SavedGroup>,
-    /// If there are any, the response has only the offsets in the topics with these ids, and their whole queues.
+    /// If not empty, limits the response to the offsets and whole queues of the topics with these ids.
     #[prost(bytes = "vec", repeated, tag = "5")]
     pub topic_ids: Vec<Vec<u8>>,
-    /// If there are any, the response has only the share groups with these ids, without offsets. They need
+    /// If not empty, limits the response to the share groups with these ids, without offsets. This needs
     /// `highwater.version` 17.
     #[prost(string, repeated, tag = "6")]
     pub origins_of: Vec<String>,
@@ -33,7 +33,7 @@ pub struct GroupsResponse {
     /// Whether it has done all that was asked.
     #[prost(bool, tag = "1")]
     pub is_complete: bool,
-    /// All its groups, if they were asked for.
+    /// All groups of the coordinator, if they were asked for.
     #[prost(message, repeated, tag = "2")]
     pub groups: Vec<SavedGroup>,
     /// The groups that it cannot restore, because a group of another type has their id.

@@ -1,7 +1,10 @@
 //! Finds out whether a connection for entries delivers, and how long it takes.
 //!
-//! In doubt, a *probe* is sent behind the entries. The connection is *stalled* if the node has then received nothing for seconds, and
-//! stays so until a probe arrives. A slow link keeps delivering bytes, and behind a slow disk the probe arrives at once.
+//! Unconfirmed entries do not tell a dead connection from a slow link or a slow disk. So when entries are late, a
+//! *probe* is sent behind them, and the receiver reports its arrival at once. A slow link keeps delivering bytes, and
+//! behind a slow disk the probe arrives at once.
+//!
+//! The connection is *stalled* if the receiver then gets no byte for seconds, and stays so until a probe arrives.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
@@ -15,7 +18,7 @@ use crate::peer::reports::{LinkProbe, LinkReport};
 const SERIES_PROBES: u32 = 5;
 const PROMPT_TICKS: u32 = 2;
 
-/// The receiving end.
+/// Counts what arrives over one connection for entries, for the reports to its sender.
 #[derive(Default)]
 pub struct Arrivals {
     bytes: AtomicU64,
@@ -26,11 +29,11 @@ pub struct Arrivals {
 /// Marks the receiver as busy until it is dropped, which also happens when the task of its connection is cancelled.
 pub struct BusyReceiver<'a>(&'a Arrivals);
 
-/// The sending end.
+/// Watches one outgoing connection for entries: decides when to probe it, and whether it is stalled.
 #[derive(Default)]
 pub(crate) struct LinkWatch {
     state: Mutex<WatchState>,
-    /// Changes only under the lock. Each append reads it.
+    /// Whether the connection is stalled. It changes only under the lock, and each append reads it without.
     is_stalled: AtomicBool,
 }
 
@@ -58,7 +61,7 @@ struct WatchState {
 }
 
 impl Arrivals {
-    /// Counts bytes that were read, and handles them.
+    /// Counts `bytes` as received, and runs `handle`. The receiver counts as busy meanwhile.
     pub fn handle<T>(&self, bytes: usize, handle: impl FnOnce() -> T) -> T {
         self.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         let _busy = self.busy();
@@ -97,8 +100,8 @@ impl LinkWatch {
         state.wanted_bytes = state.wanted_bytes.max(Some(bytes));
     }
 
-    /// Begins a series of probes that grow to `largest_bytes` while they arrive promptly. A single large probe would hold
-    /// up the entries on a narrow link.
+    /// Begins a series of probes that grow to `largest_bytes` while they arrive promptly. A single large probe would
+    /// hold up the entries on a narrow link.
     pub(crate) fn begin_series(&self, largest_bytes: usize) {
         let mut state = self.state.lock();
         if state.unpadded_ticks == 0 {
@@ -107,13 +110,13 @@ impl LinkWatch {
         }
     }
 
-    /// Whether it is stalled, and still delivers nothing.
+    /// Whether the connection is stalled, and still delivers nothing.
     pub(crate) fn is_dead(&self) -> bool {
         self.is_stalled() && self.state.lock().quiet_ticks >= STALLED_LINK_TICKS
     }
 
-    /// Returns the bytes that have arrived since the last call, and the ticks for which the running probe has not. No entries wait
-    /// on a stalled connection.
+    /// Returns the bytes that have arrived since the last call, and the ticks for which the running probe has not. No
+    /// entries wait on a stalled connection.
     pub(crate) fn take_progress(&self) -> (u64, u32) {
         let mut state = self.state.lock();
         let waited_ticks = if self.is_stalled() { 0 } else { state.waited_ticks };

@@ -26,7 +26,7 @@ pub struct RequestEnvelope {
 /// What a node can ask another one.
 #[derive(Clone, PartialEq, Oneof)]
 pub enum PeerRequest {
-    /// Which node, directory and cluster are you?
+    /// Asks for the receiver's node id, data directory and cluster.
     #[prost(bool, tag = "1")]
     Introduction(bool),
     /// A request to the controller, encoded by `highwater_core::controller::forward`.
@@ -41,7 +41,7 @@ pub enum PeerRequest {
     /// Transfer these leaderships. There is no response.
     #[prost(message, tag = "5")]
     Handovers(LeaderTransfers),
-    /// The lag of these offsets.
+    /// Asks for the consumer lag at these offsets.
     #[prost(message, tag = "6")]
     Lags(PartitionOffsets),
     /// Does this partition belong to a transaction that you coordinate?
@@ -50,7 +50,7 @@ pub enum PeerRequest {
     /// End a transaction in these partitions.
     #[prost(message, tag = "8")]
     WriteMarkers(WriteMarkersRequest),
-    /// Which of these open transactions do your coordinators know?
+    /// Asks which of these open transactions the receiver's coordinators know.
     #[prost(message, tag = "9")]
     Known(KnownRequest),
     /// What is on your disk? With `true`, list all replicas, and not only those of moving partitions.
@@ -168,7 +168,7 @@ pub enum PeerResponse {
 /// A node's release, and what is on its disk.
 #[derive(Clone, PartialEq, Message)]
 pub struct NodeUsage {
-    /// Version number of its release.
+    /// The version number of the node's release.
     #[prost(string, tag = "1")]
     pub release: String,
     /// Size of the disk.
@@ -180,15 +180,15 @@ pub struct NodeUsage {
     /// The bytes that must stay free.
     #[prost(uint64, tag = "4")]
     pub floor_bytes: u64,
-    /// Size of all its replicas.
+    /// The bytes of all replicas on the node.
     #[prost(uint64, tag = "5")]
     pub log_bytes: u64,
     #[prost(message, repeated, tag = "6")]
     pub(crate) replicas: Vec<ReplicaUsage>,
-    /// Index of the last controller entry in its image.
+    /// Index of the last controller entry in the node's image.
     #[prost(uint64, tag = "7")]
     pub image_index: u64,
-    /// Its replicas whose logs cannot be used.
+    /// The node's replicas whose logs cannot be used.
     #[prost(message, repeated, tag = "10")]
     pub stopped: Vec<StoppedReplica>,
 }
@@ -202,7 +202,8 @@ pub struct StoppedReplica {
     /// The partition.
     #[prost(int32, tag = "2")]
     pub partition: i32,
-    /// Its committed entries differ from its leader's. Otherwise the log is damaged, or its disk has failed or is full.
+    /// Whether the replica's committed entries differ from its leader's. If not, its log is damaged, or its disk has
+    /// failed or is full.
     #[prost(bool, tag = "3")]
     pub has_conflict: bool,
 }
@@ -247,10 +248,10 @@ pub struct Introduction {
     /// The list of nodes in its image.
     #[prost(message, repeated, tag = "5")]
     pub nodes: Vec<NodeEntry>,
-    /// Index of the last controller entry in that image.
+    /// Index of the last controller entry in the image from which the list of nodes was taken.
     #[prost(uint64, tag = "6")]
     pub image_index: u64,
-    /// It hears the controller's leader. Older releases do not say.
+    /// Whether the node is in contact with the controller's leader. Older releases do not send this.
     #[prost(bool, tag = "7")]
     pub has_controller: bool,
 }
@@ -272,7 +273,7 @@ pub struct LeaderTransfer {
 /// Several leadership transfers.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LeaderTransfers {
-    /// One per partition.
+    /// The transfers, one per partition.
     #[prost(message, repeated, tag = "1")]
     pub transfers: Vec<LeaderTransfer>,
 }
@@ -311,7 +312,7 @@ pub struct PartitionOffset {
 /// Several offsets.
 #[derive(Clone, PartialEq, Message)]
 pub struct PartitionOffsets {
-    /// Each partition and offset once.
+    /// The offsets, without duplicates.
     #[prost(message, repeated, tag = "1")]
     pub offsets: Vec<PartitionOffset>,
 }
@@ -325,7 +326,7 @@ pub struct PartitionLag {
     /// Records from the offset to the high watermark.
     #[prost(int64, tag = "2")]
     pub records: i64,
-    /// Timestamp of the first of them.
+    /// Timestamp of the first unread record, in ms since 1970.
     #[prost(int64, optional, tag = "3")]
     pub since: Option<i64>,
     /// Offsets from the offset to the log start. Older releases send none.
@@ -336,7 +337,7 @@ pub struct PartitionLag {
 /// The lags that the node knows. Offsets of partitions without a replica there are left out.
 #[derive(Clone, PartialEq, Message)]
 pub struct Lags {
-    /// One per offset.
+    /// The lags, one per offset.
     #[prost(message, repeated, tag = "1")]
     pub lags: Vec<PartitionLag>,
 }

@@ -22,7 +22,7 @@ pub enum Lane {
     Control,
     /// Entries of the controller and the coordinators.
     Internal,
-    /// All other entries. A partition always takes the same of these.
+    /// A lane for the entries of all other partitions. A partition always takes the lane with the same number.
     Appends(usize),
 }
 
@@ -50,14 +50,14 @@ pub struct PeerQueue {
     internal: Mutex<QueuedFrames>,
     appends: Vec<Mutex<QueuedFrames>>,
     pub(crate) window: Arc<Window>,
-    /// One for each lane for entries.
+    /// The watch of each lane that carries entries.
     pub(crate) watches: BTreeMap<Lane, LinkWatch>,
     /// What has come from that node, by the numbers of its lanes.
     arrivals: [Arrivals; APPEND_LANES + 1],
 }
 
 impl PeerQueue {
-    /// Returns an empty queue with so many lanes for appends.
+    /// Returns an empty queue with `append_lanes` lanes for appends.
     pub fn new(append_lanes: usize, least_window_bytes: u64, memory_bytes: usize) -> Self {
         let for_entries = (0..append_lanes).map(Lane::Appends).chain([Lane::Internal]);
         Self {
@@ -70,13 +70,13 @@ impl PeerQueue {
         }
     }
 
-    /// Each has a connection to the node.
+    /// Returns all lanes to the node. Each needs a connection of its own.
     pub fn lanes(&self) -> impl Iterator<Item = Lane> + use<> {
         [Lane::Control, Lane::Internal].into_iter().chain((0..self.appends.len()).map(Lane::Appends))
     }
 
-    /// An append without entries refers to the entries before it. If it overtook them on another connection, the follower would
-    /// reject it, and the leader would send all of them again.
+    /// An append without entries refers to the entries before it. If it overtook them on another connection, the
+    /// follower would reject it, and the leader would send all of them again.
     pub(crate) fn lane_for(&self, kind: MessageType, partition_id: PartitionId, is_internal: bool) -> Lane {
         let usual = match kind {
             MessageType::MsgAppend if is_internal => Lane::Internal,
@@ -139,7 +139,8 @@ impl PeerQueue {
         self.window.bytes_in_flight()
     }
 
-    /// Entries are never dropped, because the window limits them. Other frames are if the queue is full, and are repeated later.
+    /// Entries are never dropped, because the window limits them. Other frames are if the queue is full, and are
+    /// repeated later.
     pub(crate) fn push(&self, lane: Lane, frame: Frame) {
         let mut waiting = self.lane(lane).lock();
         if frame.has_entries() || waiting.bytes <= PEER_QUEUE_BYTES {
@@ -171,7 +172,8 @@ impl PeerQueue {
     }
 }
 
-/// Returns a number below `count` by Fibonacci hashing. A remainder would not do: one of three nodes leads every third partition.
+/// Returns a number below `count` by Fibonacci hashing. A remainder would not do: one of three nodes leads every third
+/// partition.
 fn spread((topic_id, partition): PartitionId, count: usize) -> usize {
     const GOLDEN_RATIO: u32 = 0x9e37_79b9;
     let key = (topic_id.as_u128() as u32).wrapping_add(partition.cast_unsigned());

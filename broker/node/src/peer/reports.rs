@@ -4,50 +4,52 @@ use bytes::Bytes;
 use highwater_core::memory::MemoryRoom;
 use prost::Message;
 
-/// How a node is doing. Release 0.3 uses tag 1.
+/// What a node's heartbeats say about its disk, its links and its memory. Release 0.3 uses tag 1.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct NodeReport {
-    /// The nodes whose heartbeats it does not get.
+    /// The nodes whose heartbeats the sender does not receive.
     #[prost(int32, repeated, tag = "2")]
     pub(crate) unheard: Vec<i32>,
-    /// The nodes that get its heartbeats, but not its entries.
+    /// The nodes that receive the sender's heartbeats, but not its entries.
     #[prost(int32, repeated, tag = "3")]
     pub(crate) stalled: Vec<i32>,
-    /// The nodes with which it has had no working link for seconds, while others have one.
+    /// The nodes with which the sender has had no working link for seconds, while other nodes have one.
     #[prost(int32, repeated, tag = "4")]
     pub(crate) cut_from: Vec<i32>,
-    /// Its disk is much slower than those of most nodes.
+    /// Whether the sender's disk is much slower than those of most nodes.
     #[prost(bool, tag = "5")]
     pub(crate) has_slow_disk: bool,
-    /// It should lead nothing that another node can lead.
+    /// Whether the sender is demoted: it should lead nothing that another node can lead.
     #[prost(bool, tag = "6")]
     pub(crate) is_demoted: bool,
-    /// It hears no node, although they work.
+    /// Whether the sender receives no heartbeats, although its peers work.
     #[prost(bool, tag = "7")]
     pub(crate) is_send_only: bool,
-    /// It is above its limit of unsynced bytes.
+    /// Whether the sender is above its limit of unsynced bytes.
     #[prost(bool, tag = "8")]
     pub(crate) is_congested: bool,
     #[prost(message, required, tag = "9")]
     pub(crate) flushes: Throughput,
-    /// Of the entries that it sends.
+    /// The throughput of the entries that the sender replicates to its followers.
     #[prost(message, required, tag = "10")]
     pub(crate) deliveries: Throughput,
-    /// Its deliveries are behind, so nodes that send less should show what their links can do.
+    /// Whether the sender's deliveries are behind, so that nodes which send less should probe how much their links can
+    /// carry.
     #[prost(bool, tag = "11")]
     pub(crate) asks_for_probes: bool,
-    /// Its entries arrive much more slowly than those of most nodes.
+    /// Whether the sender's entries arrive much more slowly than those of most nodes.
     #[prost(bool, tag = "12")]
     pub(crate) has_slow_links: bool,
-    /// The size of a message that it has lately given up for lack of memory, or 0.
+    /// The size of a message that the sender has lately dropped for lack of memory, or 0.
     #[prost(uint64, tag = "13")]
     pub(crate) missing_memory_bytes: u64,
 }
 
-/// How a node has kept up in the last [`THROUGHPUT_TICKS`](crate::limits::THROUGHPUT_TICKS).
+/// The bytes that a node has flushed or delivered in the last [`THROUGHPUT_TICKS`](crate::limits::THROUGHPUT_TICKS),
+/// and how long they waited.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub(crate) struct Throughput {
-    /// The bytes that were done.
+    /// The bytes that were flushed or delivered.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
     /// The ticks at which work had waited since an earlier one.
@@ -61,10 +63,11 @@ pub(crate) struct Throughput {
 /// What a node has got over another node's connection for entries.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct LinkReport {
-    /// Parts of frames count too, because one large entry may take long.
+    /// All bytes received over the connection. Parts of frames count too, because one large entry may take long.
     #[prost(uint64, tag = "1")]
     pub(crate) received_bytes: u64,
-    /// It is still handling what it has read, perhaps behind a slow disk, or waits for the memory to read more.
+    /// Whether the receiver is still handling what it has read, perhaps behind a slow disk, or waits for the memory to
+    /// read more.
     #[prost(bool, tag = "2")]
     pub(crate) is_busy: bool,
     #[prost(fixed64, tag = "3")]
@@ -74,13 +77,13 @@ pub struct LinkReport {
 /// The wall clock of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct ClockReport {
-    /// The clock of its host, in ms since 1970.
+    /// The clock of the node's host, in ms since 1970.
     #[prost(int64, tag = "1")]
     pub(crate) host_ms: i64,
     /// The majority's time, if the node has itself compared enough clocks.
     #[prost(int64, optional, tag = "2")]
     pub(crate) majority_ms: Option<i64>,
-    /// Its clock is too wrong to sign requests to the bucket.
+    /// Whether the node's clock is too wrong to sign requests to the bucket.
     #[prost(bool, tag = "3")]
     pub(crate) cannot_sign: bool,
 }
@@ -88,7 +91,7 @@ pub struct ClockReport {
 /// The memory of a node.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct MemoryReport {
-    /// What its process may use.
+    /// The memory that the node's process may use.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
     /// The room for each kind of state, by its number. Empty if all have enough.
@@ -100,7 +103,8 @@ pub struct MemoryReport {
     /// How many replicas fit, including those that it has.
     #[prost(uint64, optional, tag = "4")]
     pub(crate) max_replicas: Option<u64>,
-    /// Its segments have used up their memory, so its leaders have to roll by size only. Release 0.5 does not send this.
+    /// Whether the node's segments have used up their memory, so that their leaders have to roll by size only. Release
+    /// 0.5 does not send this.
     #[prost(bool, tag = "15")]
     pub(crate) has_too_many_segments: bool,
 }

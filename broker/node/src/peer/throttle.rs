@@ -13,14 +13,14 @@ use crate::limits::THROTTLE_BURST_MS;
 struct Budget {
     /// Bytes per second, at least 1.
     rate: i64,
-    /// In thousandths of a byte, so that low rates are not rounded away.
+    /// What may still be sent, in thousandths of a byte, so that low rates are not rounded away.
     balance: i64,
 }
 
 /// What may be sent to a node now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Allowance {
-    /// Nothing may be sent unless this is positive.
+    /// The bytes that may still be sent. Nothing may be sent unless this is positive.
     pub(crate) bytes: i64,
     /// The lowest rate that applies, in bytes per second.
     pub(crate) rate: u64,
@@ -30,12 +30,12 @@ pub(crate) struct Allowance {
 
 #[derive(Default)]
 struct ThrottleState {
-    /// By receiving node. `None` stands for all nodes together.
+    /// The budget for each receiving node. `None` stands for all nodes together.
     budgets: BTreeMap<Option<i32>, Budget>,
     refilled_at: Monotonic,
 }
 
-/// The budgets of a node.
+/// Limits the rate at which this node sends to new replicas.
 #[derive(Default)]
 pub(crate) struct Throttle(Mutex<ThrottleState>);
 

@@ -1,8 +1,11 @@
 //! The bytes of entries that may be on their way to one node. All partitions share them.
 //!
-//! Entries count from their read until the follower confirms them, which it does after its flush. So its disk limits the sender
-//! as the link does. The window is as large as what the node has confirmed lately: it doubles with each round trip until
-//! confirmations take that long.
+//! Entries count from their read until the follower confirms them, which it does after its flush. So its disk limits
+//! the sender as the link does. The window is as large as what the node has confirmed lately: it doubles with each
+//! round trip until confirmations take that long.
+//!
+//! Leaders that find the window full wait in one queue for each priority, so that a replica which catches up cannot
+//! delay commits.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -44,7 +47,7 @@ pub(crate) trait WindowUser: Send + Sync {
     fn use_credit(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox);
 }
 
-/// A waiter in a queue. Its owner leaves the queue by dropping it.
+/// A leader's request for capacity in a window, for one follower. Dropping it removes it from its queue.
 pub(crate) struct WindowWaiter {
     pub(crate) leader: Weak<dyn WindowUser>,
     pub(crate) follower: u64,
@@ -57,7 +60,7 @@ pub(crate) struct Credit {
     priority: Priority,
     bytes: u64,
     taken_at_tick: usize,
-    /// Nothing else was on its way, so its time is that of a round trip.
+    /// Whether nothing else was in flight when these bytes were sent, so that their time is that of a round trip.
     was_alone: bool,
     is_confirmed: bool,
 }
@@ -68,7 +71,7 @@ pub(crate) struct UnsentBytes {
     bytes: u64,
 }
 
-/// The window to one node.
+/// The replication window to one node: it limits the bytes of entries in flight, for all partitions together.
 pub(crate) struct Window {
     least_bytes: u64,
     most_bytes: u64,
@@ -79,7 +82,7 @@ struct WindowState {
     in_flight: [u64; PRIORITIES],
     unsent_bytes: u64,
     queues: [VecDeque<Weak<WindowWaiter>>; PRIORITIES],
-    /// Later priorities get no capacity.
+    /// The lowest priority that gets capacity at the moment.
     last_admitted: Priority,
     /// The confirmed bytes of the last ticks, the running one first.
     confirmed: VecDeque<u64>,
@@ -110,7 +113,7 @@ impl Window {
         self.is_free(&mut state, priority).then(|| self.credit(&mut state, priority, bytes))
     }
 
-    /// Takes capacity for a read of entries, or else puts a waiter into its queue.
+    /// Takes capacity for a read of entries, or else queues the waiter.
     pub(crate) fn take_or_wait(self: &Arc<Self>, waiter: &Arc<WindowWaiter>) -> Option<Credit> {
         let mut state = self.state.lock();
         if self.is_free(&mut state, waiter.priority) {
@@ -121,7 +124,8 @@ impl Window {
         None
     }
 
-    /// Gives the window's free capacity to the leaders that wait for it. The caller must not hold the lock of a replica.
+    /// Gives the window's free capacity to the leaders that wait for it. The caller must not hold the lock of a
+    /// replica.
     pub(crate) fn serve(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         while let Some((waiter, credit)) = self.next_grant() {
             if let Some(leader) = waiter.leader.upgrade() {
@@ -153,7 +157,7 @@ impl Window {
         bytes <= self.least_bytes / SMALL_SHARE
     }
 
-    /// Whether the node has been catching up, or filling new replicas, within so many ticks.
+    /// Whether the node has been catching up, or filling new replicas, within the last `ticks` ticks.
     pub(crate) fn was_catching_up(&self, ticks: usize) -> bool {
         let state = self.state.lock();
         state.caught_up_at_tick.is_some_and(|tick| state.tick <= tick + ticks)
@@ -201,7 +205,7 @@ impl Window {
         state.first_in(priority as usize).is_none() && self.has_capacity(state, priority)
     }
 
-    /// Any capacity admits one message, however large it is.
+    /// Whether a priority has any capacity left. That admits one message, however large it is.
     fn has_capacity(&self, state: &WindowState, priority: Priority) -> bool {
         if planted!(WindowIgnored) {
             return true;
@@ -252,7 +256,7 @@ impl Credit {
         }
     }
 
-    /// Gives the bytes back, and lets the window grow by them.
+    /// Returns the bytes to the window because the follower has confirmed them, and lets the window grow by them.
     pub(crate) fn confirm(mut self) {
         self.is_confirmed = true;
     }

@@ -1,7 +1,7 @@
 //! Keeps producers from outrunning the majority.
 //!
-//! A partition has a *backlog* while its last entry has not left for a majority. Its producers then wait before they append, and
-//! `acks=1` waits for the commit. So what is acknowledged and not committed fits into the windows.
+//! A partition has a *backlog* while its last entry has not left for a majority. Its producers then wait before they
+//! append, and `acks=1` waits for the commit. So what is acknowledged and not committed fits into the windows.
 
 use std::ops::Range;
 use std::sync::Arc;

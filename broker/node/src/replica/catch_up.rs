@@ -1,5 +1,5 @@
-//! Reads entries for followers that lag. The leader does not wait for the disk under its lock: another thread reads what memory
-//! does not hold, and a later step sends it.
+//! Reads entries for followers that lag. The leader does not wait for the disk under its lock: another thread reads
+//! what memory does not hold, and a later step sends it.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Weak;
@@ -58,8 +58,8 @@ impl<M: Machine> Replica<M> {
         result: std::thread::Result<ReadResult>,
         outbox: &mut dyn Outbox,
     ) {
-        // Within its term a leader replaces no entries, and removes only those up to the base. Otherwise the read may have seen
-        // other entries, or failed because they went away.
+        // Within its term a leader replaces no entries, and removes only those up to the base. Otherwise the read may
+        // have seen other entries, or failed because they went away.
         let mut is_same_term = read.term == inner.raft.term();
         if planted!(OldReadSent) {
             is_same_term = true;

@@ -1,7 +1,7 @@
 //! When a follower learns of a commit.
 //!
-//! Each append carries the commit index. An append only for that, and its response, would double the messages of a batch. So the
-//! index waits for the next entries or for hibernation, if the follower has said that nobody reads there.
+//! Each append carries the commit index. An append only for that, and its response, would double the messages of a
+//! batch. So the index waits for the next entries or for hibernation, if the follower has said that nobody reads there.
 
 use bytes::Bytes;
 use highwater_core::machine::Machine;

@@ -77,8 +77,8 @@ fn without(ids: &[u64], excluded: &[u64]) -> Vec<u64> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Whether a follower knows that the last membership change is committed. Until then it may take itself for a learner, and
-    /// ignore a transfer of the leadership, which stops all writes for an election timeout.
+    /// Whether a follower knows that the last membership change is committed. Until then it may take itself for a
+    /// learner, and ignore a transfer of the leadership, which stops all writes for an election timeout.
     pub(crate) fn knows_members(&self, raft_id: u64) -> bool {
         self.raft.progress(raft_id).is_some_and(|progress| progress.committed_index >= self.membership_index.0)
     }
@@ -88,7 +88,8 @@ impl<M: Machine> Inner<M> {
         self.raft.progress(raft_id).is_some_and(|progress| progress.matched >= index)
     }
 
-    /// Whether a replica has the last membership change, and knows that it is committed. The leader has to know that durably.
+    /// Whether a replica has the last membership change, and knows that it is committed. The leader has to know that
+    /// durably.
     fn has_committed_members(&self, raft_id: u64) -> bool {
         if !self.has_entry(raft_id, self.membership_index.0) {
             return false;
@@ -160,7 +161,8 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a replica responds, lacks only the newest entries, and is not held back by the throttle.
     fn is_nearly_caught_up(&self, inner: &Inner<M>, id: u64) -> bool {
-        // Raft counts a new replica as active before its node has even created it. Only a confirmed entry shows that it exists.
+        // Raft counts a new replica as active before its node has even created it. Only a confirmed entry shows that it
+        // exists.
         let mut needed = inner.raft.last_index().saturating_sub(NEARLY_CAUGHT_UP_ENTRIES).max(1);
         if planted!(SilentLearnerPromoted) {
             needed = 0;
@@ -168,8 +170,8 @@ impl<M: Machine> Replica<M> {
         self.responds(inner, id) && inner.has_entry(id, needed) && !self.is_held_back(inner, id)
     }
 
-    /// Chooses the next leader among the voters that respond: one with space on its disk, then one whose node has caught up, and
-    /// then the longest log.
+    /// Chooses the next leader among the voters that respond: one with space on its disk, then one whose node has
+    /// caught up, and then the longest log.
     fn best_successor(&self, inner: &Inner<M>, voters: &[u64]) -> Option<u64> {
         voters.iter().copied().filter(|id| self.responds(inner, *id)).max_by_key(|id| {
             let has_space = !self.context().heartbeats.is_full(node_of(*id));

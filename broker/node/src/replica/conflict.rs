@@ -1,8 +1,8 @@
 //! A replica whose committed entries differ from its leader's (rule 22).
 //!
-//! Raft rules that out only while no voter forgets anything. After a node ran from an old copy of its directory, a group can have two
-//! histories, even with the same terms. Raft would not notice, so each append is compared with the log first. A replica that differs
-//! stops, and keeps its files until an operator has chosen a history.
+//! Raft rules that out only while no voter forgets anything. After a node ran from an old copy of its directory, a
+//! group can have two histories, even with the same terms. Raft would not notice, so each append is compared with the
+//! log first. A replica that differs stops, and keeps its files until an operator has chosen a history.
 
 use bytes::Bytes;
 use highwater_core::config::topic::FlushMode;
@@ -38,8 +38,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Lets the commit index go along with the next flush. Otherwise a killed node would take the last records of an idle partition for
-    /// uncommitted, and let a leader with another history truncate them.
+    /// Lets the commit index go along with the next flush. Otherwise a killed node would take the last records of an
+    /// idle partition for uncommitted, and let a leader with another history truncate them.
     pub(crate) fn queue_commit_index(&self, inner: &mut Inner<M>) {
         if planted!(MembersNotFlushed) {
             return;
@@ -63,8 +63,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Adds the fingerprint of the previous entry to an append, while the leader looks for the place where the follower's log agrees
-    /// with its own. Raft does not use the context of an append.
+    /// Adds the fingerprint of the previous entry to an append, while the leader looks for the place where the
+    /// follower's log agrees with its own. Raft does not use the context of an append.
     pub(crate) fn add_fingerprint(&self, message: &mut Message) {
         if message.get_msg_type() != MessageType::MsgAppend {
             return;
@@ -114,8 +114,8 @@ impl<M: Machine> Inner<M> {
         is_committed && !self.raft.has_entry(index, term)
     }
 
-    /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at any, and the
-    /// leader would never send the rest to be compared.
+    /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at
+    /// any, and the leader would never send the rest to be compared.
     pub(crate) fn confirm_only(&mut self, compared: u64) {
         let base = self.raft.store().base().index.0;
         self.raft.limit_confirmation(compared.max(base));

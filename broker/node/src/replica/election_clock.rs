@@ -70,8 +70,8 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
-        // A leader's heartbeats keep their interval on a link of any length. But its write may block behind a long flush, and
-        // another leader would be no better while this disk takes as long.
+        // A leader's heartbeats keep their interval on a link of any length. But its write may block behind a long
+        // flush, and another leader would be no better while this disk takes as long.
         let own_delay = || Delay { round_trip_ms: 0, flush_wait_ms: self.context().delays.flush_wait_ms(now) };
         let patience_ms = if has_leader { own_delay().patience_ms() } else { self.patience_ms(inner) };
         inner.waits.response_ms += RAFT_TICK_MS;

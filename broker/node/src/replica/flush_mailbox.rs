@@ -1,5 +1,10 @@
-//! Results that the flusher leaves for a replica, because it never waits for a replica's lock. Messages without entries
-//! wait here too while the replica is blocked.
+//! Results that the flusher leaves for a replica.
+//!
+//! One flusher serves all replicas, so it must never wait for the lock of one. It writes its result into the replica's
+//! mailbox, and then only tries the lock. Whoever holds the lock looks into the mailbox after unlocking. Messages
+//! without entries wait here too while the replica is blocked.
+//!
+//! Invariant: every result is handled by the flusher, by the lock's holder, or at the next tick (safety rule 15).
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
@@ -26,7 +31,7 @@ pub(crate) struct FlushMailbox {
     /// Why the log can no longer be made durable.
     failure: Mutex<Option<StorageError>>,
     has_failed: AtomicBool,
-    /// Each with the last entry that all replicas store, as its sender knows it.
+    /// The postponed messages, each with the last entry that all replicas store, as its sender knows it.
     messages: Mutex<VecDeque<(Message, Index)>>,
     has_messages: AtomicBool,
 }

@@ -1,4 +1,5 @@
-//! What a replica hands to the flusher, and how its flush mode decides that.
+//! Hands the changes of a replica to the flusher. [`Durability`](super::durability::Durability) decides what each flush
+//! contains.
 
 use std::sync::Arc;
 

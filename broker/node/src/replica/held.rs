@@ -1,5 +1,5 @@
-//! Batches that a leader has proposed and folded, but not written yet, because more are about to follow. They share one write,
-//! one message to each follower, and one request for a flush.
+//! Batches that a leader has proposed and folded, but not written yet, because more are about to follow. They share one
+//! write, one message to each follower, and one request for a flush.
 //!
 //! Invariant: Raft gets no other input while batches are held, and nothing tells a client of them.
 
@@ -23,7 +23,7 @@ pub(crate) enum Hold {
     ForNext,
 }
 
-/// What is held.
+/// The batches that a leader has proposed and folded but not written yet, with their replies.
 pub(crate) struct HeldBatches<R> {
     pub(crate) bytes: usize,
     /// Replies that wait only for the write, as with `acks=1`.
@@ -43,7 +43,8 @@ impl<R> HeldBatches<R> {
 }
 
 impl<M: Machine> Replica<M> {
-    /// Whether earlier batches still wait for their write or flush, so that more are likely to come. This takes no lock.
+    /// Whether earlier batches still wait for their write or flush, so that more are likely to come. This takes no
+    /// lock.
     pub fn is_busy(&self) -> bool {
         self.is_busy.load(Ordering::Relaxed)
     }
@@ -67,7 +68,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Whether a further batch may be held. One that fills the segment may not, because the next request has to see that.
+    /// Whether a further batch may be held. One that fills the segment may not, because the next request has to see
+    /// that.
     pub(crate) fn may_hold(&self, bytes: usize) -> bool {
         let log = &self.raft.store().log;
         let held = self.held.bytes + bytes;

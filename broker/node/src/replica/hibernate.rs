@@ -1,8 +1,8 @@
 //! Hibernation: stops the Raft clock of an idle partition. The heartbeats between nodes watch over it instead.
 //!
-//! The leader starts it once every replica has the last entry, and a tick has passed without a new one. Its message also says
-//! that this entry is committed. Any Raft message wakes a replica, sent or received. When a node is lost or restarts, all
-//! partitions that it led wake up, and so do the leaders that it followed.
+//! The leader starts it once every replica has the last entry, and a tick has passed without a new one. Its message
+//! also says that this entry is committed. Any Raft message wakes a replica, sent or received. When a node is lost or
+//! restarts, all partitions that it led wake up, and so do the leaders that it followed.
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::{Index, Monotonic};
@@ -49,7 +49,8 @@ impl<M: Machine> Replica<M> {
         self.handle_readys(inner, outbox);
         self.queue_commit_index(inner);
 
-        // The message may arrive after the news of its sender's loss. That news comes only once, so the clock has to run on.
+        // The message may arrive after the news of its sender's loss. That news comes only once, so the clock has to
+        // run on.
         let mut is_leader_lost =
             inner.raft.has_lease_expired() || !self.context().heartbeats.is_alive(node_of(message.from));
         if planted!(HibernatesAfterLoss) {

@@ -10,7 +10,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::replica::{Inner, Replica};
 
-/// For this long, and the time that a response takes, a new leader may not know yet what a follower has. Until then it
+/// For this long, plus the time that a response takes, a new leader may not know what a follower has. Until then it
 /// repeats what the previous leader announced.
 const UNKNOWN_MS: u64 = 1000;
 
@@ -33,7 +33,8 @@ struct CommitTime {
 
 /// How far a follower was, and when.
 struct Follower {
-    /// Kept until the follower reaches it, so that one that is always slightly behind still counts as caught up.
+    /// The commit that the follower has to reach next. It is kept until then, so that a follower which is always
+    /// slightly behind still counts as caught up.
     target: CommitTime,
     /// The commit index at the last check.
     last: CommitTime,
@@ -69,7 +70,8 @@ impl Followers {
             *follower = Follower::unknown(newest);
         }
 
-        // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing until now.
+        // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing
+        // until now.
         if follower.last.at.after_ms(UNKNOWN_MS) < now {
             follower.last.at = now;
         }

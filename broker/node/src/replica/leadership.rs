@@ -1,7 +1,8 @@
 //! The state that a replica has only while it leads.
 //!
 //! A leader tracks its followers, holds effects back until their entries are committed, and makes producers wait. None
-//! of that is in the log, and none of it may survive the term: the next leader may replace the entries that it is about.
+//! of that is in the log, and none of it may survive the term: the next leader may replace the entries that it is
+//! about.
 //!
 //! [`Leadership`] keeps all of it in one place. It begins when the machine is told of the election, and is emptied in
 //! the step in which Raft steps down. The next leader derives its own from the log and from its followers' responses.

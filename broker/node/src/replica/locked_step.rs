@@ -15,8 +15,8 @@
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
 //! wait for the flush. A leader's entries are sent at once, if the windows have capacity.
 //!
-//! Batches that arrive together may be held: they are proposed and folded, and steps 5 and 6 are left to the next step, which
-//! writes and sends them all at once. Only a further request can come in between.
+//! Batches that arrive together may be held: they are proposed and folded, and steps 5 and 6 are left to the next step,
+//! which writes and sends them all at once. Only a further request can come in between.
 //!
 //! Invariant after each Ready: applied ≤ committed ≤ folded = the last entry of the log.
 
@@ -101,7 +101,8 @@ impl<M: Machine> Replica<M> {
         done
     }
 
-    /// Reads the folded state, which may not be committed. Returns `None` if another thread keeps the lock for longer than `wait`.
+    /// Reads the folded state, which may not be committed. Returns `None` if another thread keeps the lock for longer
+    /// than `wait`.
     pub fn peek<T>(self: &Arc<Self>, wait: Duration, read: impl FnOnce(&M) -> T) -> Option<T> {
         let done = read(&self.inner.try_lock_for(wait)?.machine);
         self.leave_mailbox_to_next_tick();
@@ -541,8 +542,9 @@ impl<M: Machine> Inner<M> {
         self.offline.is_none() && !self.durability.is_stalled()
     }
 
-    /// A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead the same
-    /// term again with other entries (safety rule 3). Any other replica only gives up its pipelines.
+    /// Whether entries may be sent to followers now. A leader replicates while it flushes, but not before its term is
+    /// durable: after a power loss, it could lead the same term again with other entries (safety rule 3). Any other
+    /// replica only gives up its pipelines.
     fn may_replicate(&self) -> bool {
         !self.raft.is_leader() || !self.durability.unpersisted().has_new_vote()
     }

@@ -103,7 +103,7 @@ pub struct ReplicaState {
     pub segments: usize,
     /// The current term.
     pub epoch: LeaderEpoch,
-    /// Acknowledged records that were only in the page cache are lost, as the start found.
+    /// Whether the start found that acknowledged records, which were only in the page cache, are lost.
     pub has_lost_records: bool,
     /// Why the replica is offline, if it is.
     pub offline: Option<String>,
@@ -112,11 +112,11 @@ pub struct ReplicaState {
 /// Whether acknowledged records are, or were, only in the page cache.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum PageCache {
-    /// No.
+    /// All acknowledged records are durable.
     Closed,
-    /// Yes, since this host booted.
+    /// Acknowledged records may be only in the page cache of this boot.
     Open,
-    /// Yes, but the host has booted again, so they are lost.
+    /// Acknowledged records were only in the page cache of an earlier boot, so they are lost.
     Lost,
 }
 
@@ -124,33 +124,34 @@ pub(crate) enum PageCache {
 pub struct Replica<M: Machine> {
     this: Weak<Self>,
     key: ReplicaKey,
-    /// Its id in the Raft group.
+    /// The replica's id in its Raft group.
     raft_id: u64,
     log: LogHandle,
     reader: LogReader,
     inner: Mutex<Inner<M>>,
-    /// Another thread has already waited for the lock's present holder, and given up.
+    /// Whether another thread has already waited for the present holder of the lock, and given up.
     was_blocked: AtomicBool,
     /// The flusher's results. The lock's holder takes them after unlocking.
     pub(crate) mailbox: FlushMailbox,
-    /// This is the controller's replica. Its view is the image.
+    /// Whether this is the controller's replica, whose view is the image.
     pub(crate) is_controller: bool,
-    /// It belongs to the controller or to a coordinator.
+    /// Whether this replica belongs to the controller or to a coordinator.
     is_internal: bool,
-    /// See [`Self::is_offline`].
+    /// Whether this replica has stopped for good, for readers without the lock.
     is_offline: AtomicBool,
-    /// See [`Self::has_backlog`].
+    /// Whether producers should wait because the last entry has not left for a majority, for readers without the lock.
     has_backlog: AtomicBool,
-    /// See [`Self::is_busy`].
+    /// Whether batches are held or Readys are not durable yet, for readers without the lock.
     is_busy: AtomicBool,
-    /// Acknowledged records that were only in the page cache are lost, as the start found.
+    /// Whether the start found that acknowledged records, which were only in the page cache, are lost.
     has_lost: bool,
     pub(crate) published: PublishedView<M::View>,
     /// The machine's manifest, for readers without the lock.
     manifest: RwLock<Option<Arc<Manifest>>>,
     /// The topic's configuration, for requests that do not hold the lock yet.
     config: RwLock<Arc<TopicConfig>>,
-    /// See [`Self::acknowledged_end`].
+    /// The offset after the records that a single voter has acknowledged before their commit, for readers without the
+    /// lock.
     acknowledged_end: AtomicI64,
     waiters: FetchWaiters,
     first_fetches: FirstFetches,
@@ -182,7 +183,7 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) read_indexes: ReadIndexes,
     /// The last entry that all replicas store, as the leader sent it.
     pub(crate) leader_held_by_all: Index,
-    /// Appended bytes that the node does not count for the next start point yet, and how many are worth one.
+    /// Appended bytes that the node does not count for the next start point yet.
     unreported_growth: usize,
     pub(crate) least_reported_growth: usize,
     /// Index of the last applied membership change.
@@ -311,8 +312,8 @@ impl<M: Machine> Replica<M> {
         self.published.committed()
     }
 
-    /// The offset after the records that this replica has acknowledged, as the only voter, before they were committed. The
-    /// next flush commits them. 0 if there are none since it leads.
+    /// The offset after the records that this replica has acknowledged, as the only voter, before they were committed.
+    /// The next flush commits them. 0 if there are none since it leads.
     pub fn acknowledged_end(&self) -> Offset {
         Offset(self.acknowledged_end.load(Ordering::Acquire))
     }

@@ -15,7 +15,8 @@ use crate::replica::held::HeldBatches;
 use crate::replica::{Inner, Replica, panic_text};
 
 impl<M: Machine> Replica<M> {
-    /// Whether it has stopped for good. This takes no lock, so that a follower that waits for its disk can send clients on.
+    /// Whether this replica has stopped for good. This takes no lock, so that a follower that waits for its disk can
+    /// redirect clients.
     pub fn is_offline(&self) -> bool {
         self.is_offline.load(Ordering::Acquire)
     }

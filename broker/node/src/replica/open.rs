@@ -92,7 +92,8 @@ impl<M: Machine> StartState<M> {
             Some(_) => PageCache::Lost,
         };
 
-        // The term is at least that of the last entry that was kept (safety rule 3). A vote counts only in its own term.
+        // The term is at least that of the last entry that was kept (safety rule 3). A vote counts only in its own
+        // term.
         let mut state = raft::eraftpb::HardState::default();
         let last_term = crate::replica::raft_storage::term_number(last);
         state.term = hard_state.term.max(last_term);

@@ -35,7 +35,7 @@ pub trait Partition: Send + Sync {
     fn takes_requests(self: Arc<Self>) -> bool;
     /// The newest view that is known to be committed, whichever node leads. `None` while it is being restored.
     fn committed(&self) -> Option<View>;
-    /// See [`Replica::acknowledged_end`].
+    /// The offset after the records that a single voter has acknowledged before their commit; 0 if there are none.
     fn acknowledged_end(&self) -> Offset;
     /// Whether this replica leads, and may send a consumer at this offset to the replica on a node.
     fn can_follower_serve(self: Arc<Self>, node_id: i32, offset: Offset) -> bool;
@@ -43,15 +43,16 @@ pub trait Partition: Send + Sync {
     fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction>;
     /// Reads the files on the disk without the replica's lock. `find` reads wherever the records are.
     fn reader(&self) -> &LogReader;
-    /// See [`Replica::manifest`].
+    /// What the bucket has of this partition, as of the last folded entry. `None` if it is never tiered.
     fn manifest(&self) -> Option<Arc<Manifest>>;
     /// The fetches that wait at this replica.
     fn waiters(&self) -> &FetchWaiters;
     /// Where consumers began to read this replica.
     fn first_fetches(&self) -> &FirstFetches;
-    /// See [`Replica::is_offline`].
+    /// Whether this replica has stopped for good. This takes no lock.
     fn is_offline(&self) -> bool;
-    /// See [`ReplicaState::has_lost_records`]. This takes no lock.
+    /// Whether the start found that acknowledged records, which were only in the page cache, are lost. This takes no
+    /// lock.
     fn has_lost_records(&self) -> bool;
     /// The state of this replica, for operators.
     fn state(self: Arc<Self>) -> ReplicaState;
@@ -61,7 +62,8 @@ pub trait Partition: Send + Sync {
     fn campaign(self: Arc<Self>, clock: Clock, outbox: &mut dyn Outbox);
     /// The topic's configuration.
     fn topic_config(self: Arc<Self>) -> Arc<TopicConfig>;
-    /// The first index that Raft keeps, and the last stable offset, for compaction. `None` if the log must not be compacted now.
+    /// The first index that Raft keeps, and the last stable offset, for compaction. `None` if the log must not be
+    /// compacted now.
     fn compaction_input(self: Arc<Self>, kept_for: KeptFor) -> Option<(Index, Offset)>;
     /// Rolls the active segment, if this replica leads and the segment has records. Returns whether it rolled.
     fn seal(self: Arc<Self>, outbox: &mut dyn Outbox) -> bool;

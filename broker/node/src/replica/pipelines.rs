@@ -1,7 +1,7 @@
 //! What a leader has sent to each follower, and what their responses change about that.
 //!
-//! Raft keeps track of where each follower's log ends. Entries are sent only while that is known. Otherwise the leader *asks*,
-//! with an empty append. It asks over the connection of the entries, so a rejection proves that they were lost.
+//! Raft keeps track of where each follower's log ends. Entries are sent only while that is known. Otherwise the leader
+//! *asks*, with an empty append. It asks over the connection of the entries, so a rejection proves that they were lost.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub(crate) struct Pipelines {
     pub(super) by_follower: BTreeMap<u64, Pipeline>,
     /// The commit index at the last tick.
     committed: u64,
-    /// For how long entries have waited for a commit, and none has come.
+    /// For how many ticks entries have waited without any being committed.
     pub(super) ticks_without_commit: u32,
 }
 
@@ -36,19 +36,19 @@ pub(super) struct Pipeline {
     /// The new entries that did not fit into the window, while the follower is in sync.
     pub(super) unsent: Option<UnsentBytes>,
     pub(super) waiter: Option<Arc<WindowWaiter>>,
-    /// Its next entries are being read from the disk.
+    /// Whether the follower's next entries are being read from the disk.
     pub(super) is_reading: bool,
-    /// It gets no entries until it has confirmed or rejected all that it was sent.
+    /// Whether the follower gets no entries until it has confirmed or rejected all that it was sent.
     pub(super) is_paused: bool,
     pub(super) must_ask: bool,
-    /// It was asked since the last tick.
+    /// Whether the follower was sent an empty append since the last tick, to find where its log ends.
     pub(super) has_asked: bool,
-    /// The commit index that it can know from its appends.
+    /// The commit index that the follower can know from its appends.
     pub(super) sent_commit: u64,
     pub(super) has_consumers: bool,
-    /// It was sent all of the log at some time.
+    /// Whether the follower was sent the whole log at some time.
     pub(super) was_sent_all: bool,
-    /// It has responded to an append since it last responded to a heartbeat.
+    /// Whether the follower has responded to an append since it last responded to a heartbeat.
     has_responded: bool,
     silent_ticks: u32,
     unconfirmed_ticks: u32,
@@ -70,7 +70,7 @@ enum ResponseKind {
 }
 
 impl Pipeline {
-    /// Gives its capacity in the window to other partitions.
+    /// Returns this pipeline's capacity in the window to other partitions.
     fn release(&mut self) {
         self.in_flight.clear();
         self.waiter = None;

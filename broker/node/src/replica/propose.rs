@@ -1,4 +1,10 @@
 //! The leader's work: decide requests, propose entries, and hold the replies until the entries are committed.
+//!
+//! The machine decides on its folded state, which includes uncommitted entries, so that requests need not wait for each
+//! other's commits. A decision may therefore rest on an entry that another leader will replace. So each reply and
+//! effect names the entry that it depends on, and is held until that entry is committed.
+//!
+//! Invariant: only the replies for `acks=0` and `acks=1` leave before their entry is committed (safety rule 8).
 
 use std::sync::Arc;
 
@@ -160,8 +166,8 @@ impl<M: Machine> Replica<M> {
         rolled.unwrap_or(false)
     }
 
-    /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a batch
-    /// may be written later.
+    /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a
+    /// batch may be written later.
     #[inline(never)]
     fn append_and_reply(
         &self,
@@ -325,8 +331,8 @@ impl<M: Machine> Replica<M> {
         is_due && self.roll(inner, outbox)
     }
 
-    /// Lets a batch that is too new for the active segment begin the next one, as in Kafka. The batch has been accepted,
-    /// so a rejected or repeated one rolls nothing.
+    /// Lets a batch that is too new for the active segment begin the next one, as in Kafka. The batch has been
+    /// accepted, so a rejected or repeated one rolls nothing.
     fn roll_if_too_new(&self, inner: &mut Inner<M>, batch: &[u8], outbox: &mut dyn Outbox) {
         let Some(active) = inner.raft.store().log.active_segment() else { return };
         // The append reports a batch that is not valid.

@@ -1,5 +1,5 @@
-//! The only owner of a raft-rs node. Other code reads its state through methods, and each change that goes beyond the library's
-//! own interface has a method here that gives the reason.
+//! The only owner of a raft-rs node. Other code reads its state through methods, and each change that goes beyond the
+//! library's own interface has a method here that gives the reason.
 //!
 //! docs/internals/replication.md lists the later fixes of raft-rs that version 0.7 lacks.
 
@@ -31,7 +31,8 @@ impl<S: Storage> RaftNode<S> {
         let rejecter = message.reject.then_some(message.from);
         self.0.step(message)?;
 
-        // After a late rejection, version 0.7 may go back to entries that the follower has confirmed since (raft-rs #557).
+        // After a late rejection, version 0.7 may go back to entries that the follower has confirmed since (raft-rs
+        // #557).
         if let Some(progress) = rejecter.and_then(|follower| self.0.raft.mut_prs().get_mut(follower)) {
             progress.next_idx = progress.next_idx.max(progress.matched + 1);
         }
@@ -124,7 +125,8 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.promotable()
     }
 
-    /// Ends a leadership or a campaign, and keeps the term. Raft would wait for a timeout, where the node already knows better.
+    /// Ends a leadership or a campaign, and keeps the term. Raft would wait for a timeout, where the node already knows
+    /// better.
     pub(crate) fn step_down(&mut self) {
         let term = self.term();
         self.0.raft.become_follower(term, INVALID_ID);
@@ -171,8 +173,8 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.commit_to_current_term()
     }
 
-    /// Takes a commit index from the leader's message of hibernation, which is not one of Raft's. The caller has checked that
-    /// this log has the leader's entry.
+    /// Takes a commit index from the leader's message of hibernation, which is not one of Raft's. The caller has
+    /// checked that this log has the leader's entry.
     pub(crate) fn commit_to(&mut self, index: u64) {
         self.0.raft.raft_log.commit_to(index);
     }
@@ -220,8 +222,8 @@ impl<S: Storage> RaftNode<S> {
         self.0.raft.prs().get(raft_id)
     }
 
-    /// Returns the highest index that is durable on `copies` voters, or on all if there are fewer. That can happen during a
-    /// membership change.
+    /// Returns the highest index that is durable on `copies` voters, or on all if there are fewer. That can happen
+    /// during a membership change.
     pub(crate) fn durable_on(&self, copies: usize) -> u64 {
         let mut matched: Vec<u64> = self.voters().map(|(_, progress)| progress.matched).collect();
         matched.sort_unstable_by(|left, right| right.cmp(left));
@@ -229,7 +231,8 @@ impl<S: Storage> RaftNode<S> {
         matched.get(rank).copied().unwrap_or(0)
     }
 
-    /// Keeps a leader from sending entries by itself. It knows nothing of the window that all partitions share to a node.
+    /// Keeps a leader from sending entries by itself. It knows nothing of the window that all partitions share to a
+    /// node.
     pub(crate) fn leave_entries_to_pipelines(&mut self) {
         let own_id = self.id();
         for (_, progress) in self.0.raft.mut_prs().iter_mut().filter(|(raft_id, _)| **raft_id != own_id) {
@@ -244,8 +247,8 @@ impl<S: Storage> RaftNode<S> {
         }
     }
 
-    /// Continues right after the last entry that a follower has confirmed. Raft ends a probe only when new entries are confirmed,
-    /// and our probes have none.
+    /// Continues right after the last entry that a follower has confirmed. Raft ends a probe only when new entries are
+    /// confirmed, and our probes have none.
     pub(crate) fn continue_after_confirmed(&mut self, follower: u64) {
         if let Some(progress) = self.0.raft.mut_prs().get_mut(follower) {
             progress.become_replicate();
@@ -260,8 +263,8 @@ impl<S: Storage> RaftNode<S> {
     }
 }
 
-/// The election clock. It ends a follower's trust in its leader, a campaign, a leader's wait for its majority, and a leadership
-/// transfer. No rule of safety depends on it.
+/// The election clock. It ends a follower's trust in its leader, a campaign, a leader's wait for its majority, and a
+/// leadership transfer. No rule of safety depends on it.
 impl<S: Storage> RaftNode<S> {
     /// Returns the ticks since the election clock was started.
     pub(crate) fn election_ticks(&self) -> usize {
@@ -273,7 +276,8 @@ impl<S: Storage> RaftNode<S> {
         self.election_ticks() >= ELECTION_TICKS
     }
 
-    /// Ends that trust, because the node knows that there is no live leader. Only the random part of the timeout is left.
+    /// Ends that trust, because the node knows that there is no live leader. Only the random part of the timeout is
+    /// left.
     pub(crate) fn expire_lease(&mut self) {
         self.0.raft.election_elapsed = self.election_ticks().max(ELECTION_TICKS);
     }
@@ -302,7 +306,8 @@ impl<S: Storage> RaftNode<S> {
         response.is_some_and(|response| is_accepting(response, MessageType::MsgRequestPreVoteResponse))
     }
 
-    /// Lowers the confirmation of the append that Raft has just handled. Raft confirms all committed entries without comparing any.
+    /// Lowers the confirmation of the append that Raft has just handled. Raft confirms all committed entries without
+    /// comparing any.
     pub(crate) fn limit_confirmation(&mut self, last: u64) {
         if let Some(response) = self.0.raft.msgs.last_mut()
             && is_accepting(response, MessageType::MsgAppendResponse)

@@ -27,7 +27,7 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn receive(self: Arc<Self>, message: Message, held_by_all: Index, outbox: &mut dyn Outbox);
     /// The Raft status of this replica.
     fn raft_status(self: Arc<Self>) -> RaftStatus;
-    /// Whether it has acknowledged records that are not committed.
+    /// Whether this replica has acknowledged records that are not committed.
     fn has_records_at_risk(self: Arc<Self>) -> bool;
     /// Whether a write that has held up its last tick, message or transfer has not returned yet.
     fn is_still_blocked(&self) -> bool;
@@ -41,7 +41,7 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool;
     /// Transfers leadership to this replica if it has nearly caught up. Returns whether the transfer started.
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool;
-    /// Whether it does not lead, is transferring its leadership, or is blocked in a write.
+    /// Whether this replica rejects writes: it does not lead, is transferring its leadership, or is blocked in a write.
     fn rejects_writes(self: Arc<Self>) -> bool;
     /// Transfers leadership to the voter with the longest log on one of these nodes. Returns whether a transfer is
     /// still needed and possible.
@@ -60,7 +60,8 @@ impl<M: Machine> Replica<M> {
         });
     }
 
-    /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together would split the votes.
+    /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together
+    /// would split the votes.
     pub(crate) fn campaign_soon(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, _| {
             if inner.takes_input() && inner.raft.leader().is_none() {
@@ -162,7 +163,8 @@ impl<M: Machine> Replica<M> {
         if let Err(error) = inner.raft.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
         }
-        // The first entry of the term follows soon. If it waited for a read, so would the elections of all other partitions.
+        // The first entry of the term follows soon. If it waited for a read, so would the elections of all other
+        // partitions.
         if inner.raft.term() > term {
             inner.raft.store().log.prefetch_end();
         }
@@ -178,8 +180,8 @@ impl<M: Machine> Replica<M> {
         inner.randomize_election_timeout(self.context().election_seed);
     }
 
-    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries. Such a
-    /// replica still votes, and campaigns after all others. So does one whose node is demoted.
+    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries.
+    /// Such a replica still votes, and campaigns after all others. So does one whose node is demoted.
     fn avoid_leading_if_unfit(&self, inner: &mut Inner<M>) {
         let reports = &self.context().reports;
         if !reports.has_own_trouble() {
@@ -373,8 +375,8 @@ impl<M: Machine> Inner<M> {
         })
     }
 
-    /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower has lost them. Raft
-    /// would send them again, and the next heartbeat would no longer show the loss.
+    /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower
+    /// has lost them. Raft would send them again, and the next heartbeat would no longer show the loss.
     fn takes_back_entries(&self, message: &Message) -> bool {
         let raft = &self.raft;
         let is_rejection = message.reject && message.get_msg_type() == MessageType::MsgAppendResponse;

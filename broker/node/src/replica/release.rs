@@ -1,4 +1,5 @@
-//! Lets Raft forget entries, so that compaction may rewrite them. A replica that lacks them gets the segment files instead.
+//! Lets Raft forget entries, so that compaction may rewrite them. A replica that lacks them gets the segment files
+//! instead.
 
 use std::sync::Arc;
 
@@ -11,11 +12,11 @@ use crate::replica::{Inner, Replica};
 /// The replicas for which entries are kept from compaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum KeptFor {
-    /// All replicas, including those whose nodes have been down for some minutes.
+    /// Entries are kept for all replicas, including those whose nodes have been down for some minutes.
     All,
     /// The replicas whose nodes are alive. A follower does not know what they lack, and keeps nothing.
     Alive,
-    /// None.
+    /// Entries are kept for no replica.
     Nobody,
 }
 

@@ -1,5 +1,5 @@
-//! Sends entries to followers, as far as the windows to their nodes allow. Raft sends none by itself, because it knows only
-//! its own partition.
+//! Sends entries to followers, as far as the windows to their nodes allow. Raft sends none by itself, because it knows
+//! only its own partition.
 //!
 //! Entries that were just appended leave at once. All others are read from the log when their follower has its turn.
 
@@ -203,8 +203,8 @@ impl<M: Machine> Replica<M> {
         self.send(inner, [message], outbox);
     }
 
-    /// Tells a replica that lacks removed entries to request the segment files. A leader that does not serve yet may need
-    /// just this replica to commit its first entry.
+    /// Tells a replica that lacks removed entries to request the segment files. A leader that does not serve yet may
+    /// need just this replica to commit its first entry.
     fn announce_missing_entries(&self, inner: &Inner<M>, follower: u64, outbox: &mut dyn Outbox) {
         let topic_id = self.key().topic_id.as_bytes().to_vec();
         let partition = self.key().partition;
@@ -233,7 +233,7 @@ impl<M: Machine> Replica<M> {
 
 impl<M: Machine> WindowUser for Replica<M> {
     fn use_credit(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox) {
-        // Its next step takes a new waiter in the queue.
+        // Its next step queues a new waiter.
         if self.is_blocked() {
             return;
         }

@@ -1,10 +1,10 @@
 //! Keeps a replica that waits for the disk from holding up others, and from looking silent.
 //!
-//! A write into the page cache can block, and the replica's lock is held meanwhile. Requests then wait outside the threads that
-//! serve other connections. Ticks and messages without entries are postponed.
+//! A write into the page cache can block, and the replica's lock is held meanwhile. Requests then wait outside the
+//! threads that serve other connections. Ticks and messages without entries are postponed.
 //!
-//! A follower's responses wait for its flush. If that takes long, it sends *keep-alives*: responses to heartbeats that confirm
-//! nothing, not even a commit index (safety rule 2).
+//! A follower's responses wait for its flush. If that takes long, it sends *keep-alives*: responses to heartbeats that
+//! confirm nothing, not even a commit index (safety rule 2).
 
 use std::sync::atomic::Ordering;
 
@@ -26,7 +26,8 @@ impl<M: Machine> Replica<M> {
         inner
     }
 
-    /// Whether another thread keeps the lock. If not, this may have held it, so a locked step has to follow (safety rule 15).
+    /// Whether another thread keeps the lock. If not, this may have held it, so a locked step has to follow (safety
+    /// rule 15).
     pub(crate) fn is_blocked(&self) -> bool {
         // Only the first caller waits, or many blocked replicas would hold up ticks and messages after all.
         let was_blocked = self.was_blocked.load(Ordering::Relaxed);
@@ -40,8 +41,8 @@ impl<M: Machine> Replica<M> {
         self.was_blocked.load(Ordering::Relaxed) && self.inner.is_locked()
     }
 
-    /// Sends a keep-alive if `held` has the response to a heartbeat, and that to an earlier one still waits. Term and vote must
-    /// be durable (safety rule 3).
+    /// Sends a keep-alive if `held` has the response to a heartbeat, and that to an earlier one still waits. Term and
+    /// vote must be durable (safety rule 3).
     pub(super) fn send_keep_alive(&self, inner: &Inner<M>, held: &[Message], outbox: &mut dyn Outbox) {
         if planted!(SlowFollowerIsSilent) {
             return;

@@ -1,8 +1,8 @@
 //! Lets replicas that campaign together agree on one candidate before any of them votes.
 //!
 //! Raft's random timeouts prevent split votes only if they differ by more than a flush and a round trip. So a replica
-//! that grants a pre-vote *yields*: it ends its own campaign, and waits for another timeout. If two requests cross, only
-//! the replica of the lower rank yields. It gets the other's request before the response to its own.
+//! that grants a pre-vote *yields*: it ends its own campaign, and waits for another timeout. If two requests cross,
+//! only the replica of the lower rank yields. It gets the other's request before the response to its own.
 
 use highwater_core::machine::Machine;
 use raft::StateRole;
@@ -18,7 +18,8 @@ pub(super) struct Competitor {
     log_end: (u64, u64),
 }
 
-/// The competitors to which a replica has yielded in a term. Each gets one chance, because it may be unable to win.
+/// The competing candidates to which a replica has yielded in a term. Each gets one chance, because it may be unable to
+/// win.
 #[derive(Default)]
 pub(super) struct Yields {
     term: u64,
@@ -48,7 +49,8 @@ impl Yields {
 }
 
 impl<M: Machine> Replica<M> {
-    /// Decides which of the two goes on. Call it right after Raft has handled the competitor's request.
+    /// Decides whether this replica or a competing candidate continues its campaign. Call it right after Raft has
+    /// handled the competitor's request.
     pub(super) fn meet_competitor(&self, inner: &mut Inner<M>, competitor: &Competitor) {
         let raft = &mut inner.raft;
         let term = raft.term();
@@ -56,7 +58,8 @@ impl<M: Machine> Replica<M> {
         if raft.role() == StateRole::PreCandidate {
             let log_end = (raft.last_term(), raft.last_index());
             if log_end > competitor.log_end {
-                // The competitor cannot win here. It may have ignored the first request, while it still trusted the leader.
+                // The competitor cannot win here. It may have ignored the first request, while it still trusted the
+                // leader.
                 return self.start_election(inner);
             }
             if log_end == competitor.log_end && self.rank(raft.id(), term) > self.rank(competitor.raft_id, term) {
@@ -75,7 +78,8 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// All nodes compute the same rank. It differs between partitions, so that no node wins all of them.
+    /// Returns the rank that breaks a tie between two candidates. All nodes compute the same, and it differs between
+    /// partitions, so that no node wins all of them.
     fn rank(&self, raft_id: u64, term: u64) -> usize {
         let (topic, _) = self.key().topic_id.as_u64_pair();
         let seed = topic.wrapping_add_signed(self.key().partition.into());

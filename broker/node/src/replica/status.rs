@@ -37,7 +37,8 @@ impl<M: Machine> Replica<M> {
         })
     }
 
-    /// Whether a node's replica votes, has all records below an offset, and lacks only the newest entries. Only a leader knows it.
+    /// Whether a node's replica votes, has all records below an offset, and lacks only the newest entries. Only a
+    /// leader knows it.
     pub(crate) fn can_follower_serve(self: &Arc<Self>, node_id: i32, offset: Offset) -> bool {
         if self.serving().is_none() {
             return false;
@@ -66,7 +67,7 @@ pub struct RaftStatus {
     pub topic_id: Uuid,
     /// The partition.
     pub partition: i32,
-    /// Its id in the Raft group.
+    /// The replica's id in its Raft group.
     pub raft_id: u64,
     /// The current term.
     pub term: u64,
@@ -78,7 +79,7 @@ pub struct RaftStatus {
     pub last: EntryId,
     /// Whether it has won the election of this term, and works. It may not serve yet.
     pub is_leader: bool,
-    /// Whether it is offline.
+    /// Whether the replica is offline.
     pub is_offline: bool,
     /// Whether its Raft clock is stopped because the partition is idle.
     pub is_hibernating: bool,

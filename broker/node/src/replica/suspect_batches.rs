@@ -1,8 +1,8 @@
 //! Chooses the batches whose CRC a rebuild checks.
 //!
-//! A rebuild folds headers, because reading all records of every active segment would make a start slow. But a flipped bit in a
-//! header could fence a producer, or open a transaction that never ends. Such a header does not continue the previous batch of its
-//! producer, and few intact ones do not.
+//! A rebuild folds headers, because reading all records of every active segment would make a start slow. But a flipped
+//! bit in a header could fence a producer, or open a transaction that never ends. Such a header does not continue the
+//! previous batch of its producer, and few intact ones do not.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use highwater_protocol::ids::Index;
 use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 
-/// Reading a range begins up to so many bytes before it, so closer ones are joined.
+/// Ranges that are fewer bytes apart than this are joined, because reading a range may begin this far before it.
 const JOINED_BYTES: usize = 64 << 10;
 
 /// What the next batch of a producer usually has.
@@ -21,7 +21,7 @@ struct Expected {
     is_transactional: bool,
 }
 
-/// The entries to check, among those seen so far.
+/// Collects the ranges of entries whose batch headers are unusual, so that a rebuild checks their CRCs.
 #[derive(Default)]
 pub(super) struct SuspectBatches {
     pub(super) ranges: Vec<RangeInclusive<Index>>,

@@ -1,7 +1,7 @@
 //! Lets a replica tick rarely while its group is in order. Appends then show all that heartbeats would find out.
 //!
-//! A leader whose followers keep up sends no heartbeats. It either appends again within two ticks, or lets the group hibernate.
-//! Anything else returns it to the usual interval. The loss of a node wakes its followers at once.
+//! A leader whose followers keep up sends no heartbeats. It either appends again within two ticks, or lets the group
+//! hibernate. Anything else returns it to the usual interval. The loss of a node wakes its followers at once.
 
 use highwater_core::machine::Machine;
 use raft::StateRole;
@@ -72,7 +72,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Inner<M> {
-    /// Whether all replicas have the entries up to `earlier_end`, and nothing waits for a heartbeat or for Raft's clock.
+    /// Whether all replicas have the entries up to `earlier_end`, and nothing waits for a heartbeat or for Raft's
+    /// clock.
     fn leads_in_order(&self, earlier_end: u64) -> bool {
         self.why_not_deciding().is_none()
             && self.read_indexes.is_idle()

@@ -1,7 +1,7 @@
 //! Chooses between disk and bucket. Every reader of a partition comes through here.
 //!
-//! Invariant: a read never passes over an offset that has a record in either of them (tiering rule 5). Rows are taken as
-//! they are folded, because even an uncommitted one names an object with committed records.
+//! Invariant: a read never passes over an offset that has a record in either of them (tiering rule 5). Rows are taken
+//! as they are folded, because even an uncommitted one names an object with committed records.
 
 use std::ops::Range;
 
@@ -18,9 +18,9 @@ use crate::replica::partition::Partition;
 
 /// Where the next batches of a read are.
 pub enum Found {
-    /// On the disk.
+    /// The records are on the disk.
     Local(Slice),
-    /// In the bucket.
+    /// The records are in the bucket.
     Remote(RemoteRange),
     /// No batch has any of the offsets, or the first one is too large.
     Nothing,
@@ -34,7 +34,7 @@ pub struct RemoteRange {
     pub rows: Vec<Row>,
     /// The wanted offsets.
     pub offsets: Range<Offset>,
-    /// If compaction has removed all of them, the next batch is returned, unless it begins here or later.
+    /// The offset below which a later batch may be returned instead, if compaction has removed all wanted offsets.
     readable_end: Offset,
     max_bytes: usize,
     at_least_one: bool,
@@ -68,8 +68,8 @@ fn abort_cut_transactions(row: &Row, slice: &mut BlockSlice) {
 }
 
 impl dyn Partition {
-    /// Finds whole batches from the start of `offsets`, which a view must have allowed. With `at_least_one`, the first batch
-    /// may be larger than `max_bytes`.
+    /// Finds whole batches from the start of `offsets`, which a view must have allowed. With `at_least_one`, the first
+    /// batch may be larger than `max_bytes`.
     pub fn find(
         &self,
         offsets: Range<Offset>,

@@ -108,7 +108,8 @@ mod tests {
         assert_eq!(owed.take_durable().map(|(number, _)| number), Some(4));
     }
 
-    /// The queues of a replica kept the capacity of its largest burst. With 10,000 partitions, that filled a small node.
+    /// The queues of a replica kept the capacity of its largest burst. With 10,000 partitions, that filled a small
+    /// node.
     #[test]
     fn a_burst_leaves_no_memory_behind() {
         let mut readies = UnpersistedReadies::default();

@@ -11,9 +11,9 @@ pub(crate) struct UnstableBytes {
 }
 
 impl UnstableBytes {
-    /// Adds the bytes of a published entry. `from` is where open transactions begin after it. Returns how many bytes became
-    /// readable for consumers of committed records. If another transaction is still open, that may be too many, but never
-    /// none.
+    /// Adds the bytes of a published entry. `from` is where open transactions begin after it. Returns how many bytes
+    /// became readable for consumers of committed records. If another transaction is still open, that may be too many,
+    /// but never none.
     pub(crate) fn add(&mut self, bytes: usize, from: Option<Offset>) -> usize {
         self.bytes += bytes;
         let has_moved = self.from.is_some() && from != self.from;

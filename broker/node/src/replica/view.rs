@@ -41,8 +41,8 @@ impl<V: Clone> PublishedView<V> {
         self.0.read().leads_in.is_some()
     }
 
-    /// Publishes a new view, if there is one, and the epoch in which this replica leads, if it does. Returns whether it has
-    /// just become the leader.
+    /// Publishes a new view, if there is one, and the epoch in which this replica leads, if it does. Returns whether it
+    /// has just become the leader.
     pub(crate) fn set(&self, view: Option<V>, leads_in: Option<LeaderEpoch>) -> bool {
         let mut state = self.0.write();
         state.view = view.or(state.view.take());

@@ -1,6 +1,7 @@
 //! The backup of a partition: pieces for the records that have no row, and the manifest that names rows and pieces.
 //!
-//! Invariant: a manifest in the bucket names only objects that were uploaded before it, and pieces only of a finished round.
+//! Invariant: a manifest in the bucket names only objects that were uploaded before it, and pieces only of a finished
+//! round.
 
 use highwater_core::manifest::{Manifest, Row};
 use highwater_core::view::View;
@@ -35,7 +36,7 @@ pub(super) struct Backups {
     pub(super) doubts_rows: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
-    /// The time that the uploads have reached, until a manifest has it.
+    /// The time up to which the finished uploads have all records, until a manifest records it.
     finished_at: Option<Timestamp>,
     log_ends: LogEnds,
     has_finished_round: bool,
@@ -45,7 +46,7 @@ pub(super) struct Backups {
     pub(super) saved_to: Offset,
     backed_up_at: Option<Timestamp>,
     closing: Option<Closing>,
-    /// The pieces pass an open transaction, and do not say how it ends. So no round may continue them.
+    /// Whether the pieces pass an open transaction without saying how it ends. No later round may continue them then.
     is_final: bool,
     pub(super) lineage: Lineage,
     /// The manifests that this leader has written since the last sweep.
@@ -185,7 +186,8 @@ impl Backups {
         Ok(())
     }
 
-    /// Has the next round start again if a listing lacks a piece, and asks for a verification if it lacks the object of a row.
+    /// Has the next round start again if a listing lacks a piece, and asks for a verification if it lacks the object of
+    /// a row.
     pub(super) fn check_listing(&mut self, leader: &LeadingReplica, listing: &Listing) {
         let gone: Vec<Row> = self.pieces().filter(|piece| !listing.has(piece)).cloned().collect();
         for piece in &gone {
@@ -293,7 +295,8 @@ impl Backups {
         Ok(())
     }
 
-    /// New records come first. And a piece may lose a value only if the backup has the newer one (tiering rule 18).
+    /// Whether pieces with deleted records should be replaced now. The backup of new records comes first, and a piece
+    /// may lose a value only if the backup has the newer one (tiering rule 18).
     fn is_renewal_due(&mut self, job: &Job, leader: &LeadingReplica) -> bool {
         let needs_round = self.round.is_some() || self.is_broken || self.is_final || self.is_behind_compaction(leader);
         let gets_backups = interval_ms(job, leader).is_some() && self.closed_end(job).is_none();
@@ -357,7 +360,8 @@ impl Backups {
         is_wanted && !self.has_saved(job, manifest) && self.is_complete(job, leader, manifest)
     }
 
-    /// Whether a manifest may be written now. One that is still being uploaded must not hide one that has more (tiering rule 15).
+    /// Whether a manifest may be written now. One that is still being uploaded must not hide one that has more (tiering
+    /// rule 15).
     fn is_complete(&self, job: &Job, leader: &LeadingReplica, manifest: &Manifest) -> bool {
         if planted!(UnfinishedBackupCounts) {
             return true;
@@ -476,8 +480,8 @@ pub(super) fn interval_ms(job: &Job, leader: &LeadingReplica) -> Option<u64> {
 
 /// Returns the offsets of the next piece, and how many of the pieces before it stay.
 ///
-/// It replaces small pieces of the same segment that have at most as many offsets as it. So a partition with a trickle of
-/// records has few objects, and each record is uploaded a few times.
+/// It replaces small pieces of the same segment that have at most as many offsets as it. So a partition with a trickle
+/// of records has few objects, and each record is uploaded a few times.
 fn next_piece(leader: &LeadingReplica, backup: &Backup, until: Offset) -> Option<(usize, std::ops::Range<Offset>)> {
     let reader = leader.replica.reader();
     let segments = reader.segments();

@@ -14,7 +14,7 @@ use crate::base::bucket::{Bucket, BucketError};
 pub struct Contents {
     /// The folder.
     pub folder: Folder,
-    /// Its manifests.
+    /// The names of the manifests in the folder.
     pub manifests: BTreeSet<BackupName>,
     /// The holds on them, whether they count or not.
     pub holds: Vec<(BackupName, Holder)>,

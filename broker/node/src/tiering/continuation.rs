@@ -1,4 +1,5 @@
-//! Finds out whether a leader's log continues a backup, or has gone back since. A wrong "no" costs only space in the bucket.
+//! Finds out whether a leader's log continues a backup, or has gone back since. A wrong "no" costs only space in the
+//! bucket.
 
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::batch::BatchHeader;

@@ -1,7 +1,8 @@
 //! Finds the transactions that the end of a backup cuts (tiering rule 17).
 //!
-//! While the transactions of several producers overlap, each offset is inside one of them, so no better end exists. A marker names the
-//! first offset of its transaction. So the search reads on from the end, until a marker says that all earlier transactions are over.
+//! While the transactions of several producers overlap, each offset is inside one of them, so no better end exists. A
+//! marker names the first offset of its transaction. So the search reads on from the end, until a marker says that all
+//! earlier transactions are over.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -14,7 +14,7 @@ use super::sweep::sweep_pause_ms;
 use super::uptime::step_ms;
 use crate::base::bucket::BucketError;
 
-/// The state of that job.
+/// The state of the job that empties the folders of deleted topics.
 #[derive(Default)]
 pub(super) struct TopicDeletions {
     /// The deleted topics, by id.

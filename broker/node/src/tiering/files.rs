@@ -42,7 +42,7 @@ pub struct SavedManifest {
     /// The committed rows.
     #[prost(message, repeated, tag = "5")]
     pub rows: Vec<Row>,
-    /// What follows them.
+    /// The backup of the records after the last row.
     #[prost(message, required, tag = "6")]
     pub backup: Backup,
     /// The keys of other writers' last manifests that this one has replaced, or that are held.
@@ -51,7 +51,8 @@ pub struct SavedManifest {
     /// The transactions that a restore leaves out (tiering rule 17).
     #[prost(message, repeated, tag = "8")]
     pub cut: Vec<CutTransaction>,
-    /// Until when the writer's previous manifest had everything. An idle partition writes no manifest that would say so.
+    /// Until when the writer's previous manifest had everything. An idle partition writes no manifest that would say
+    /// so.
     #[prost(message, optional, tag = "9")]
     pub previous: Option<Reach>,
     /// The cluster's uptime when the pause before the next renewal began.
@@ -88,7 +89,7 @@ impl Folder {
         Ok(partitions.into_iter().map(|partition| Self { cluster_id, topic_id, partition }).collect())
     }
 
-    /// Its key, without a `/` at the end.
+    /// Returns the folder's key, without a `/` at the end.
     pub fn key(&self) -> String {
         format!("{}/{}/{}", self.cluster_id, self.topic_id, self.partition)
     }

@@ -28,7 +28,7 @@ pub struct SavedGarbage {
     /// The hashes of the keys.
     #[prost(fixed64, repeated, tag = "1")]
     hashes: Vec<u64>,
-    /// The stamp of each.
+    /// The stamp of each key, in the order of `hashes`.
     #[prost(uint64, repeated, tag = "2")]
     stamps: Vec<u64>,
     /// The history, and the count of intrusions. After a change of either, the stamps may be of another clock.

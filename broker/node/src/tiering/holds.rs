@@ -1,7 +1,7 @@
 //! Holds, which keep a manifest and its objects from being deleted (tiering rule 14).
 //!
-//! A hold is an object beside its manifest, so a sweep finds it in the listing that it makes anyway. It counts while its *marker*
-//! exists. The markers of a cluster are in one folder, where operators list and delete them.
+//! A hold is an object beside its manifest, so a sweep finds it in the listing that it makes anyway. It counts while
+//! its *marker* exists. The markers of a cluster are in one folder, where operators list and delete them.
 
 use std::fmt;
 
@@ -27,7 +27,7 @@ pub enum Holder {
 /// Says that the holds of one holder in one topic count.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Marker {
-    /// The cluster whose folder has them.
+    /// The cluster whose folder has the held manifests.
     pub cluster_id: Uuid,
     /// The holder.
     pub holder: Holder,
@@ -36,7 +36,7 @@ pub struct Marker {
 }
 
 impl Holder {
-    /// Keeps a manifest.
+    /// Writes a hold, which keeps a manifest and its objects from being deleted.
     pub async fn hold(self, bucket: &dyn Bucket, folder: Folder, name: BackupName) -> Result<(), BucketError> {
         if !matches!(self, Self::Topic(_)) {
             self.marker(folder).create(bucket, name.time_ms).await?;
@@ -108,7 +108,7 @@ impl Marker {
         Ok(false)
     }
 
-    /// Returns its key.
+    /// Returns the key of this marker in the bucket.
     pub fn key(&self) -> String {
         cluster_key(self.cluster_id, &format!("{MARKERS}/{}.{}", self.holder, self.topic_id))
     }

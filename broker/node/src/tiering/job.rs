@@ -24,7 +24,7 @@ use crate::node::Node;
 pub(super) enum JobError {
     #[error(transparent)]
     Bucket(#[from] BucketError),
-    /// An operator should know.
+    /// The job cannot continue, for a reason that an operator should see.
     #[error("{0}")]
     Stuck(String),
     /// The leader, the log or the owner has changed meanwhile. The next job starts from there.
@@ -71,7 +71,7 @@ impl Shared {
     }
 }
 
-/// The surroundings of a job.
+/// What a job of the bucket works with: the node, the bucket, the time, and a way to submit requests.
 #[derive(Clone)]
 pub(super) struct Job {
     pub(super) node: Arc<Node>,
@@ -153,7 +153,7 @@ impl Job {
     }
 }
 
-/// Returns how long to wait after so many failures in a row.
+/// Returns the back-off after `failures` failures in a row.
 pub(super) fn back_off_ms(failures: u32) -> u64 {
     let (shortest_ms, longest_ms) = BUCKET_RETRY_MS;
     let doublings = failures.saturating_sub(1).min(16);

@@ -242,7 +242,8 @@ fn must_untier(leader: &LeadingReplica) -> bool {
     leader.manifest().tiered_to.0 > 0 && leader.replica.config().tiering.drops_rows()
 }
 
-/// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule 7).
+/// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule
+/// 7).
 async fn untier(job: &Job, leader: &LeadingReplica) -> Result<(), JobError> {
     // The reply tells this node how far the controller's log is committed.
     job.call(|node, clock, outbox| node.send_to_controller(controller::Request::no_change(), clock, outbox))

@@ -1,7 +1,7 @@
 //! How a leader's manifests follow those of other writers (tiering rule 13).
 //!
-//! The leader *settles* the last manifest of each other writer. If its log continues that manifest, its own next one replaces it.
-//! Otherwise the log has gone back: the manifest is held, and the leader writes in a new history.
+//! The leader *settles* the last manifest of each other writer. If its log continues that manifest, its own next one
+//! replaces it. Otherwise the log has gone back: the manifest is held, and the leader writes in a new history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,9 +39,9 @@ pub(super) struct Lineage {
     pub(super) needs_plan: bool,
 }
 
-/// One look at all that a partition has in the bucket.
+/// One listing of all objects that a partition has in the bucket.
 pub(super) struct Listing {
-    /// Its own folder, and then those in the clusters that this one has taken over.
+    /// The partition's own folder, followed by its folders in the clusters that this one has taken over.
     pub(super) folders: Vec<Contents>,
     pub(super) plan: Option<RestorePlan>,
 }
@@ -85,8 +85,8 @@ impl Listing {
 }
 
 impl Lineage {
-    /// Settles the manifests that are new to this leader. A majority must have confirmed after the listing that it leads, or those of
-    /// its successor would seem to be of another history.
+    /// Settles the manifests that are new to this leader. A majority must have confirmed after the listing that it
+    /// leads, or those of its successor would seem to be of another history.
     pub(super) async fn settle(
         &mut self,
         job: &Job,

@@ -1,7 +1,7 @@
 //! Looks for the objects of a replica's tiered files, and uploads those again that are gone (tiering rule 16).
 //!
-//! Replicas have the same bytes, so each of them can write the same object under the same key. That needs no entry in the log, and it
-//! also repairs the earlier backups that name the object.
+//! Replicas have the same bytes, so each of them can write the same object under the same key. That needs no entry in
+//! the log, and it also repairs the earlier backups that name the object.
 
 use std::sync::Arc;
 
@@ -87,7 +87,8 @@ impl FileJob {
     }
 
     async fn upload_one(&self, job: &Job) -> Result<(), JobError> {
-        // The leader begins with the oldest, whose files go first. Followers choose by chance, and so rarely repeat an upload.
+        // The leader begins with the oldest, whose files go first. Followers choose by chance, and so rarely repeat an
+        // upload.
         let position = if self.replica.serving().is_some() { 0 } else { job.random() as usize % self.missing.len() };
         let (row, failed_before) = &self.missing[position];
         let done = self.repair(job, row).await;

@@ -1,13 +1,15 @@
-//! Where a log ended at earlier times. That turns the offset that a backup has reached into the time up to which it has everything.
+//! Where a log ended at earlier times. That turns the offset that a backup has reached into the time up to which it has
+//! everything.
 
 use std::collections::VecDeque;
 
 use highwater_protocol::ids::{Offset, Timestamp};
 
-/// Most ends that are remembered. Without the later ones, a backup seems older than it is.
+/// The largest number of log ends that are remembered. Without the later ones, a backup seems older than it is.
 const ENDS: usize = 256;
 
-/// The high watermarks that the backup has not reached, because of an open transaction or a backlog of uploads. The oldest is first.
+/// The high watermarks that the backup has not reached, because of an open transaction or a backlog of uploads. The
+/// oldest is first.
 #[derive(Default)]
 pub(super) struct LogEnds(VecDeque<(Offset, Timestamp)>);
 

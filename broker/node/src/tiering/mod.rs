@@ -1,8 +1,8 @@
 //! The jobs that fill the bucket and keep it in order: uploads, backups, restores, and the deletion of garbage.
 //!
-//! A job is a future that waits only for the bucket and for replicas, and one thread polls them all. A partition has at most one
-//! job at a time on its leader, and one for the tiered files of each replica.
-//! Readers never come here. `docs/internals/tiering.md` has the rules that comments cite.
+//! A job is a future that waits only for the bucket and for replicas, and one thread polls them all. A partition has at
+//! most one job at a time on its leader, and one for the tiered files of each replica. Readers never come here.
+//! `docs/internals/tiering.md` has the rules that comments cite.
 //!
 //! Invariant: no failure of the bucket reaches a replica.
 
@@ -69,7 +69,7 @@ pub struct Tiering {
 struct Jobs {
     job: Job,
     running: Vec<Pin<Box<dyn Future<Output = Finished>>>>,
-    /// Each state is `None` while its job has it.
+    /// The state of the checks of the object `owner`. Like the other states here, it is `None` while its job runs.
     owner: Option<OwnerChecks>,
     uptime: Option<UptimeCounter>,
     deleted: Option<TopicDeletions>,
@@ -92,8 +92,8 @@ enum Finished {
 }
 
 impl Tiering {
-    /// Starts the jobs that are due, and lets all take a step. Call it when `waker` is woken, and at least once a second. May wait
-    /// for the disk.
+    /// Starts the jobs that are due, and lets all take a step. Call it when `waker` is woken, and at least once a
+    /// second. May wait for the disk.
     pub fn run(
         &mut self,
         node: &Arc<Node>,

@@ -1,4 +1,5 @@
-//! The names of backups. They give their order, and say who wrote each and when, so that a listing is enough to choose one.
+//! The names of backups. They give their order, and say who wrote each and when, so that a listing is enough to choose
+//! one.
 
 use std::fmt;
 

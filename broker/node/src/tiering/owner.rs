@@ -1,7 +1,8 @@
 //! The object `owner`, which tells whether the cluster's folder in the bucket is still this cluster's (tiering rule 8).
 //!
-//! The controller's leader commits a new token from time to time, and then writes it. A cluster that runs on a copy of the
-//! disks, or that a restore has taken over, finds a token that it does not know. A node whose folder is not shared finds none.
+//! The controller's leader commits a new token from time to time, and then writes it. A cluster that runs on a copy of
+//! the disks, or that a restore has taken over, finds a token that it does not know. A node whose folder is not shared
+//! finds none.
 
 use highwater_core::controller::bucket::{BucketEdit, Owner, Rotation};
 use highwater_protocol::ids::Monotonic;
@@ -15,12 +16,12 @@ use crate::base::bucket::{Bucket, BucketError};
 use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
 use crate::node::bucket::tiering_status::{BucketStatus, Ownership};
 
-/// What `owner` holds.
+/// The content of the object `owner`, which says which cluster owns the folder in the bucket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OwnerFile {
     /// The cluster that wrote it.
     pub cluster_id: Uuid,
-    /// That cluster's token at the time.
+    /// The writing cluster's token at the time of the write.
     pub token: u64,
 }
 
@@ -158,7 +159,8 @@ impl OwnerChecks {
             job.bucket.put(&cluster_key(cluster_id, OWNER), seal(&saved)).await?;
         }
 
-        // A leader waits a whole period first. So the cluster that was running wins against a copy that has just started.
+        // A leader waits a whole period first. So the cluster that was running wins against a copy that has just
+        // started.
         let now = job.clock().now;
         let since = match self.written {
             Some(written) if written.token == token => written.since,
@@ -172,8 +174,8 @@ impl OwnerChecks {
     }
 }
 
-/// Makes sure that this node leads the controller right now. After a long pause it would write a token that the cluster has
-/// forgotten, and all nodes would take the folder for another cluster's.
+/// Makes sure that this node leads the controller right now. After a long pause it would write a token that the cluster
+/// has forgotten, and all nodes would take the folder for another cluster's.
 async fn confirm_controller(job: &Job) -> Result<(), JobError> {
     if planted!(OldTokenWritten) {
         return Ok(());
@@ -192,7 +194,8 @@ pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
     Err(JobError::Interrupted)
 }
 
-/// Returns this cluster, and those that it was restored from and has taken over, unless an earlier successor needs their objects.
+/// Returns this cluster, and those that it was restored from and has taken over, unless an earlier successor needs
+/// their objects.
 pub(super) async fn owned_clusters(job: &Job) -> Result<Vec<Uuid>, JobError> {
     confirm_owner(job).await?;
     let mut owned = vec![job.cluster_id()];
@@ -229,7 +232,8 @@ fn is_ours(job: &Job, stored: Option<OwnerFile>) -> bool {
 
 fn ownership(job: &Job, stored: Option<OwnerFile>) -> Ownership {
     let is_claimed = job.node.image().bucket.owner.as_ref().is_some_and(|owner| !owner.is_new);
-    // A node that was paused or cut off lacks the newest tokens. Only the controller's leader can tell them from those of a copy.
+    // A node that was paused or cut off lacks the newest tokens. Only the controller's leader can tell them from those
+    // of a copy.
     let may_be_behind = job.node.controller().serving().is_none();
     match stored {
         _ if is_ours(job, stored) => Ownership::Ours,

@@ -24,10 +24,10 @@ const SKIPPED_TERMS: u64 = 1000;
 /// The plan. Fields may be added, but never changed or removed.
 #[derive(Clone, PartialEq, Message)]
 pub struct RestorePlan {
-    /// Its rows are all objects that exist, pieces too, each with its origin.
+    /// The manifest to restore. Its rows are all objects that exist, including pieces, each with its origin.
     #[prost(message, required, tag = "1")]
     manifest: SavedManifest,
-    /// The topic whose folders have them.
+    /// The topic whose folders have the objects.
     #[prost(bytes = "vec", tag = "2")]
     topic_id: Vec<u8>,
     /// The objects that the bucket should have, and lacks.
@@ -101,7 +101,8 @@ impl RestorePlan {
         }))
     }
 
-    /// Keeps its objects from being deleted. Returns false if that is impossible, because its manifest may be overwritten.
+    /// Keeps its objects from being deleted. Returns false if that is impossible, because its manifest may be
+    /// overwritten.
     pub async fn pin(&self, bucket: &dyn Bucket, holder: Holder) -> Result<bool, BucketError> {
         match parse_manifest_key(&self.manifest_key) {
             _ if self.objects().is_empty() => Ok(true),
@@ -169,8 +170,8 @@ impl RestorePlan {
         saved.objects().any(|row| missing.contains(&row.name))
     }
 
-    /// Returns the keys of the manifests that the restored partition need not settle. To settle a manifest is to compare the log
-    /// with it, and to hold it unless the log continues it (tiering rule 13).
+    /// Returns the keys of the manifests that the restored partition need not settle. To settle a manifest is to
+    /// compare the log with it, and to hold it unless the log continues it (tiering rule 13).
     pub(super) fn settled(&self) -> Vec<String> {
         let mut keys = self.manifest.settled.clone();
 
@@ -204,7 +205,8 @@ impl RestorePlan {
         Timestamp(complete_at.or(last).unwrap_or(self.manifest.saved_at))
     }
 
-    /// Returns the time up to which the next manifest shows this one to be complete, or 0. `None` if there is no next one.
+    /// Returns the time up to which the next manifest shows this one to be complete, or 0. `None` if there is no next
+    /// one.
     pub async fn confirmed_until(&self, bucket: &dyn Bucket, contents: &Contents) -> Option<i64> {
         let (folder, name) = parse_manifest_key(&self.manifest_key)?;
         let next = *contents.manifests.iter().find(|later| **later > name)?;
@@ -225,7 +227,7 @@ impl RestorePlan {
         &self.manifest.rows
     }
 
-    /// Their length.
+    /// Returns the bytes of the objects to restore.
     pub fn bytes(&self) -> u64 {
         self.objects().iter().map(Row::bytes).sum()
     }
@@ -242,7 +244,8 @@ impl RestorePlan {
         ranges
     }
 
-    /// Returns where the partition begins. A tiered one leaves its records in the bucket, and any other copies them to the disks.
+    /// Returns where the partition begins. A tiered one leaves its records in the bucket, and any other copies them to
+    /// the disks.
     pub fn beginning(&self, is_tiered: bool) -> Beginning {
         let SavedManifest { log_start, next_offset, term, .. } = self.manifest;
         let term = u64::from(term.unsigned_abs()) + SKIPPED_TERMS;

@@ -1,7 +1,8 @@
 //! Replaces the pieces of a backup that have records which compaction or a trim has deleted since (tiering rule 18).
 //!
-//! A *renewal* compares pieces with the disk, one in each job, and uploads those that differ. So it needs nothing that an earlier
-//! leader knew. Only the start of the pause between two renewals is handed on, in the manifest (tiering rule 19).
+//! A *renewal* compares pieces with the disk, one in each job, and uploads those that differ. So it needs nothing that
+//! an earlier leader knew. Only the start of the pause between two renewals is handed on, in the manifest (tiering rule
+//! 19).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -42,7 +43,7 @@ struct Renewal {
     began_at: Option<u64>,
     /// The names of the pieces that are left to compare.
     unread: VecDeque<u64>,
-    /// By the name of the old piece. `None` if no record of it is left.
+    /// The new piece for each old one, by the old one's name. `None` if no record of it is left.
     replacements: BTreeMap<u64, Option<Row>>,
 }
 
@@ -71,7 +72,7 @@ impl Renewals {
         self.paused_at_uptime.or_else(|| uptime_ms(job))
     }
 
-    /// Gives up the running one.
+    /// Cancels the running renewal.
     pub(super) fn cancel(&mut self) {
         self.running = None;
     }

@@ -1,4 +1,5 @@
-//! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is committed.
+//! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is
+//! committed.
 
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
@@ -21,7 +22,8 @@ use crate::node::coordination::effects::coordinator_partition;
 use crate::peer::backups::TaskRequest;
 use crate::peer::groups::GroupsRequest;
 
-/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new ones.
+/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new
+/// ones.
 #[derive(Default)]
 pub(super) struct Pinning {
     due: Monotonic,
@@ -75,7 +77,8 @@ async fn resume_queue(job: &Job, group: SavedGroup) -> Result<(), JobError> {
     answer.await.map(drop).ok_or(JobError::Interrupted)
 }
 
-/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
+/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the
+/// other.
 async fn add_rows(
     job: &Job,
     leader: &LeadingReplica,

@@ -1,7 +1,8 @@
-//! Deletes the objects of a partition that nothing names any more: those below the log start, those of failed uploads, replaced
-//! pieces and old manifests. Nothing else deletes an object of a topic that exists (tiering rule 6).
+//! Deletes the objects of a partition that nothing names any more: those below the log start, those of failed uploads,
+//! replaced pieces and old manifests. Nothing else deletes an object of a topic that exists (tiering rule 6).
 //!
-//! A replaced manifest is not read. It becomes garbage no later than the objects that it names, and so is deleted no later.
+//! A replaced manifest is not read. It becomes garbage no later than the objects that it names, and so is deleted no
+//! later.
 //!
 //! A sweep saves its waits in the folder, and the first sweep of the next leader continues them (tiering rule 19).
 
@@ -116,8 +117,9 @@ impl Sweeps {
         if is_saved && self.known.is_empty() {
             self.resume(job, &listing).await?;
         }
-        // A new leader may continue an older backup, whose pieces an earlier leader has found to be garbage. So until its
-        // first sweep has succeeded, its own manifests count as late, which ends the waits of the objects that they name.
+        // A new leader may continue an older backup, whose pieces an earlier leader has found to be garbage. So until
+        // its first sweep has succeeded, its own manifests count as late, which ends the waits of the objects that they
+        // name.
         let written = std::mem::take(&mut backups.written);
         if !self.must_resume {
             self.known.entry(folder).and_modify(|known| known.extend(written));
@@ -221,7 +223,8 @@ impl Sweeps {
         Ok(needed)
     }
 
-    /// Returns the manifests that have turned up since the last sweep. They may name objects whose delay has already begun.
+    /// Returns the manifests that have turned up since the last sweep. They may name objects whose delay has already
+    /// begun.
     fn late_manifests(&self, contents: &Contents) -> Vec<BackupName> {
         let Some(known) = self.known.get(&contents.folder) else { return Vec::new() };
         contents.manifests.difference(known).copied().collect()

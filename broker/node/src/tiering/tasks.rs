@@ -1,4 +1,5 @@
-//! Carries out the tasks of a partition on its leader: a verification, and then a backup that need not wait for its interval.
+//! Carries out the tasks of a partition on its leader: a verification, and then a backup that need not wait for its
+//! interval.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ struct RunningTask {
     verification: Verification,
     /// The offset that the backup must reach.
     until: Offset,
-    /// Its request for a renewal.
+    /// The number of the renewal that this task has asked for.
     renewal: Option<u64>,
 }
 
@@ -125,7 +126,8 @@ impl RunningTask {
             TaskKind::Verify => Reading::Damaged,
             _ => Reading::None,
         };
-        // This also confirms the leadership, and waits for the commit of all that is appended. Only then is the end the true one.
+        // This also confirms the leadership, and waits for the commit of all that is appended. Only then is the end the
+        // true one.
         let verification = Verification::begin(job, leader, backups, losses, reading).await?;
         let end = leader.view()?.high_watermark;
 

@@ -95,8 +95,8 @@ pub(super) async fn tier(job: &Job, leader: &LeadingReplica, offsets: Range<Offs
     Ok(())
 }
 
-/// Uploads offsets of one segment under a new name, and reads the trailer back. `None` if compaction has left no batch of them.
-/// The first batch loses its records below `log_start`.
+/// Uploads offsets of one segment under a new name, and reads the trailer back. `None` if compaction has left no batch
+/// of them. The first batch loses its records below `log_start`.
 pub(super) async fn upload(
     job: &Job,
     leader: &LeadingReplica,

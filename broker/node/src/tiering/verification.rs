@@ -1,6 +1,7 @@
 //! Compares the bucket with the rows and the pieces that a leader believes it has.
 //!
-//! A bad piece or manifest is made again. For a row, this only finds out: the replicas that have its file upload it again.
+//! A bad piece or manifest is made again. For a row, this only finds out: the replicas that have its file upload it
+//! again.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,7 +19,7 @@ use crate::node::bucket::local_copies::Presence;
 /// The rows whose objects are gone or damaged, as of the last verification.
 #[derive(Default)]
 pub(super) struct Losses {
-    /// By first offset.
+    /// The lost rows, by first offset.
     rows: BTreeMap<i64, (Row, Loss)>,
     /// The verifications in a row that have found any.
     repeats: u32,

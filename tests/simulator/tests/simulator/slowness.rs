@@ -181,7 +181,7 @@ fn slow_links_cost_the_leaderships_but_no_acknowledged_record() {
     });
 }
 
-fn is_any_set_aside(world: &World) -> bool {
+fn is_any_demoted(world: &World) -> bool {
     (1..=3).any(|node_id| world.node(0).is_set_aside(node_id))
 }
 
@@ -193,7 +193,7 @@ fn the_only_busy_leader_keeps_leading_if_all_links_are_slow() {
         (0..3).for_each(|host| world.trouble_from(host, LinkTrouble::Rate(20_000)));
         for _ in 0..20 {
             load(&mut world, &places[..1], 1)?;
-            ensure(!is_any_set_aside(&world), "a node is demoted")?;
+            ensure(!is_any_demoted(&world), "a node is demoted")?;
         }
         Ok(())
     });

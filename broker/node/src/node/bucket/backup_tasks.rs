@@ -30,7 +30,7 @@ struct Task {
     /// The term in which the task began. A later term restarts the task.
     term: LeaderEpoch,
     asked_at: Monotonic,
-    /// Until when it keeps its partition closed to producers.
+    /// Until when the task keeps its partition closed to producers.
     closed_until: Monotonic,
     report: TaskReport,
 }
@@ -47,14 +47,14 @@ impl BackupTasks {
         open
     }
 
-    /// Changes the report of a task, unless it is forgotten.
+    /// Changes the progress report of a backup task. Does nothing if the task has expired.
     pub(crate) fn report(&self, id: PartitionId, task_id: u64, change: impl FnOnce(&mut TaskReport)) {
         if let Some(task) = self.tasks.lock().get_mut(&(id, task_id)) {
             change(&mut task.report);
         }
     }
 
-    /// Has a partition reject records for a task, unless that has ended meanwhile.
+    /// Closes a partition to producers until `until`, on behalf of a backup task. Does nothing if that task has ended.
     pub(crate) fn close_partition(&self, local: &LocalNode, id: PartitionId, task_id: u64, until: Monotonic) {
         if let Some(task) = self.tasks.lock().get_mut(&(id, task_id)) {
             task.closed_until = until;
@@ -172,7 +172,7 @@ impl BackupTasks {
     }
 }
 
-/// Sends a request to a node, which may be this one.
+/// Asks a node, which may be this one, to begin a backup task or to report its progress.
 pub(crate) fn ask_for_task(
     local: &LocalNode,
     node_id: i32,
@@ -186,7 +186,8 @@ pub(crate) fn ask_for_task(
     local.ask_leader(Leader { node_id, epoch: LeaderEpoch::default() }, PeerRequest::BackupTask(request), read, outbox)
 }
 
-/// A restore leaves a margin above the floor, so that it stops before producers are rejected.
+/// Returns the free bytes that a restore may use. It leaves a margin above the floor, so that it stops before producers
+/// are rejected.
 fn free_bytes_for_restores(store: &Store) -> u64 {
     let space = store.check_space();
     let (least, most) = RESTORE_MARGIN_BYTES;

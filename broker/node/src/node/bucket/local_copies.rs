@@ -1,4 +1,14 @@
-//! Whether the bucket has the objects whose records are still on this node's disk. Local retention asks, and jobs find out.
+//! Whether the bucket has the objects whose records are still on this node's disk.
+//!
+//! A row says that an object was uploaded, not that it still exists, so a local file may be the last copy of its
+//! records. Local retention and segment transfers both delete files, and both ask here first. The jobs of the bucket
+//! look for the objects and record what they find.
+//!
+//! A segment transfer deletes all files of a replica. Its wait for the checks has a limit, because the partition has
+//! one copy less of its new records meanwhile.
+//!
+//! Invariant: a file is deleted only after a recent check of its object, or after the wait for that check has timed out
+//! (tiering rule 16).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +28,13 @@ pub(crate) struct LocalCopies {
 
 #[derive(Default)]
 struct CheckedObjects {
-    /// The count of take-overs and other intrusions for which that holds.
+    /// The bucket's count of take-overs and other intrusions when the checks were made. A new count makes them void.
     intrusions: u32,
     partitions: BTreeMap<PartitionId, Presences>,
 }
 
-/// By the name of the object. One that is not here has not been checked.
+/// The last check of each object of a partition, by the object's name. An object that is not listed has not been
+/// checked.
 pub(crate) type Presences = BTreeMap<u64, Presence>;
 
 /// The result of the last check of an object.
@@ -34,13 +45,13 @@ pub(crate) enum Presence {
         /// Since when local retention waits for another check.
         wanted_since: Option<Monotonic>,
     },
-    /// It is gone or damaged.
+    /// The object is gone or damaged.
     Missing { failed_uploads: u32, upload_at: Monotonic },
 }
 
 /// A segment transfer that waits for the checks of a replica's objects.
 struct WaitingTransfer {
-    /// Earlier checks do not count.
+    /// When the transfer began to wait. Earlier checks do not count for it.
     since: Monotonic,
     asked_at: Monotonic,
     /// The leader's log start.
@@ -48,7 +59,7 @@ struct WaitingTransfer {
 }
 
 impl WaitingTransfer {
-    /// Whether the leader still asks for it. A later transfer needs checks of its own.
+    /// Whether the leader still asks for this transfer. A later transfer needs checks of its own.
     fn is_wanted(&self, now: Monotonic) -> bool {
         now <= self.asked_at.after_ms(OBJECT_CHECK_MS)
     }
@@ -66,7 +77,8 @@ impl LocalCopies {
         self.waiting_transfers.lock().retain(|_, transfer| transfer.is_wanted(now));
     }
 
-    /// Whether a transfer may start now. If not, this asks for checks, and the leader repeats its message.
+    /// Whether a segment transfer may replace a replica's files now. If not, this asks the jobs to check their objects,
+    /// and the leader repeats its message later.
     pub(crate) fn may_replace_files(
         &self,
         local: &LocalNode,
@@ -115,12 +127,13 @@ impl LocalCopies {
         has_seen_all || deadline <= now
     }
 
-    /// Returns the leader's log start, if a replica waits for a transfer. Its own rows may name objects that were deleted on purpose.
+    /// Returns the leader's log start, if a replica waits for a transfer. Its own rows may name objects that were
+    /// deleted on purpose.
     pub(crate) fn leaders_log_start(&self, id: PartitionId) -> Option<Offset> {
         self.waiting_transfers.lock().get(&id).map(|transfer| transfer.log_start)
     }
 
-    /// Uses what this node knows about the objects of a partition's local files.
+    /// Calls `act` with the results of the last checks of the objects whose files this node has for a partition.
     pub(crate) fn with_presences<T>(
         &self,
         local: &LocalNode,
@@ -140,7 +153,8 @@ impl LocalCopies {
 }
 
 impl CheckedObjects {
-    /// Returns what is known of all partitions. After a take-over that is nothing, because this may be another bucket.
+    /// Returns the checks of all partitions. A changed count of intrusions discards them first, because the bucket may
+    /// be another one now.
     fn as_of(&mut self, intrusions: u32) -> &mut BTreeMap<PartitionId, Presences> {
         if self.intrusions != intrusions {
             *self = Self { intrusions, partitions: BTreeMap::new() };

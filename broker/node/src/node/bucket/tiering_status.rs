@@ -18,11 +18,11 @@ pub enum Ownership {
     /// This node has no bucket, has not read `owner` yet, or may lack the newest token.
     #[default]
     Unknown,
-    /// This cluster's. Only then does the node change objects, and delete files that have a row.
+    /// This cluster owns the folder. Only then does the node change objects, and delete files that have a row.
     Ours,
     /// `owner` is missing: this is another bucket, or a folder that is not mounted or not shared.
     Missing,
-    /// Another cluster has written it.
+    /// Another cluster has written `owner`.
     Foreign {
         /// This cluster's own id if the other runs on a copy of its disks; `None` if `owner` is damaged.
         cluster_id: Option<Uuid>,
@@ -32,9 +32,9 @@ pub enum Ownership {
 /// The bucket, as a node last saw it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BucketStatus {
-    /// What `owner` held when it was last read.
+    /// Who owned the cluster's folder when the object `owner` was last read.
     pub ownership: Ownership,
-    /// Why the last look at it has failed.
+    /// Why the last read of the object `owner` has failed, if it has.
     pub failure: Option<String>,
     /// The clusters that this one was restored from, and has not taken over.
     pub foreign_origins: Vec<Uuid>,
@@ -43,27 +43,27 @@ pub struct BucketStatus {
 /// A partition's records on the disk and in the bucket.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RemoteStatus {
-    /// The length of its segments.
+    /// The bytes of the replica's local segments.
     pub local_bytes: u64,
     /// The first offset on the disk, but not below the log start.
     pub local_start: Offset,
     /// The length of the objects that have a row.
     pub remote_bytes: u64,
-    /// The number of rows.
+    /// The number of the partition's objects that have a row in its manifest.
     pub objects: usize,
     /// The offset after the last tiered record.
     pub tiered_to: Option<Offset>,
     /// The length of the sealed segments that are yet to be uploaded.
     pub waiting_bytes: u64,
-    /// Since when a segment has been ready without any being uploaded. This and all below only on the leader.
+    /// Since when a segment has been ready for upload without any being uploaded. Only the leader knows this.
     pub waiting_since: Option<Timestamp>,
-    /// All records that were committed before then are in the bucket.
+    /// The time before which all committed records are in the bucket. Only the leader knows this.
     pub backed_up_at: Option<Timestamp>,
-    /// Since when the jobs know that this replica leads.
+    /// Since when the jobs of the bucket know that this replica leads; `None` on a follower.
     pub led_since: Option<Timestamp>,
     /// Why the last job has failed.
     pub failure: Option<String>,
-    /// It is being restored, and serves nobody.
+    /// Whether the partition is being restored, and so serves no clients.
     pub is_restoring: bool,
 }
 
@@ -119,7 +119,7 @@ impl TieringStatus {
         self.waker.lock().replace(waker.clone()).is_none()
     }
 
-    /// Has the jobs look for work at once.
+    /// Wakes the jobs of the bucket, so that they look for work at once.
     pub(crate) fn wake_jobs(&self) {
         let waker = self.waker.lock().take();
         if let Some(waker) = waker {
@@ -132,12 +132,12 @@ impl TieringStatus {
         self.bucket.lock().clone()
     }
 
-    /// Says which objects are gone, if the leader of a partition on this node has found that.
+    /// Describes objects that are missing from the bucket, if a leader on this node has found any.
     pub(crate) fn missing_objects(&self) -> Option<String> {
         self.led.lock().values().find_map(|status| status.missing_objects.clone())
     }
 
-    /// Returns where the records of a replica are. Asks neither disk nor bucket.
+    /// Returns how many of a replica's records are on the disk and in the bucket. It reads neither.
     pub(crate) fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
         let manifest = replica.manifest().unwrap_or_default();
         let segments = replica.reader().segments();

@@ -1,4 +1,11 @@
-//! Chooses the log to compact next: the one with the largest share of uncompacted bytes.
+//! Chooses the log to compact next. `highwater_storage::compaction` does the rewriting.
+//!
+//! A pass reads a whole log, and needs memory for its keys and disk space for its result. So a log is due only once
+//! enough of it is uncompacted, a deadline has passed, or space is short. Among those, overdue logs go first, then
+//! those with the largest share of uncompacted bytes. Several threads may compact at once, as far as memory and free
+//! space allow.
+//!
+//! Invariant: at most one thread rewrites a log at a time.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -195,7 +202,7 @@ pub(crate) fn unread_batches(local: &LocalNode) -> Vec<(Arc<dyn Partition>, Unre
     batches
 }
 
-/// Other writes use the same free space, so the result checks it as a rewrite goes on.
+/// Wraps the throttle of a rewrite, so that it interrupts the rewrite when other writes have used up the free space.
 pub(super) fn watching_space(store: &Store, throttle: Throttle<'_>) -> impl FnMut(u64) -> Result<(), StorageError> {
     let space = store.check_space();
     let least_bytes = kept_bytes(&space).min(space.floor / 2);
@@ -237,7 +244,7 @@ pub(super) fn compaction_options(
     })
 }
 
-/// How many logs may be compacted at a time. They divide the memory for keys.
+/// Returns how many logs may be compacted at a time. They share the memory for keys.
 fn most_compactions(local: &LocalNode, cleaner: &CleanerConfig) -> usize {
     (cleaner.map_bytes / LEAST_KEY_MAP_BYTES).clamp(1, local.parallelism())
 }
@@ -281,8 +288,8 @@ fn dirty_log(
     is_due.then_some(DirtyLog { partition, bounds, dirtiness, is_overdue })
 }
 
-/// Returns the free bytes that compaction leaves alone: the floor, which is for new records. Below the floor only compaction may be
-/// able to free space, so it may use half of the floor, and always a quarter of what is left.
+/// Returns the free bytes that compaction leaves alone: the floor, which is for new records. Below the floor only
+/// compaction may be able to free space, so it may use half of the floor, and always a quarter of what is left.
 fn kept_bytes(space: &SpaceReport) -> u64 {
     if space.is_enough() { space.floor } else { (space.floor / 2).min(space.usable() / 4 * 3) }
 }

@@ -1,4 +1,5 @@
-//! Seals active segments that compaction cannot wait for. It rewrites only sealed ones, and the next write may never come.
+//! Seals active segments that compaction cannot wait for. It rewrites only sealed ones, and the next write may never
+//! come.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use crate::node::local::LocalNode;
 use crate::node::space::full_disks;
 use crate::replica::partition::Partition;
 
-/// Rolls the compacted partitions that are led here and need it. Call it about once a second.
+/// Seals the active segment of each compacted partition that this node leads, if it is overdue for compaction or a disk
+/// is full. Call it about once a second.
 pub(crate) fn roll_for_compaction(local: &LocalNode, wall: Timestamp, outbox: &mut dyn Outbox) {
     let mut free = local.store.check_space().free;
     for partition in local.replicas.partitions().into_iter().filter(|partition| partition.serving().is_some()) {
@@ -29,8 +31,8 @@ pub(crate) fn roll_for_compaction(local: &LocalNode, wall: Timestamp, outbox: &m
     }
 }
 
-/// Whether the active segment is the next one that is overdue. Waiting for the sealed ones keeps records with old timestamps
-/// from starting a segment every second.
+/// Whether the active segment is overdue for compaction while no sealed one is. Waiting for the sealed ones keeps
+/// records with old timestamps from starting a segment every second.
 fn needs_roll_for_lag(store: &Store, partition: &dyn Partition, max_lag_ms: i64, wall: Timestamp) -> bool {
     let Some(log) = store.handle(partition.log_id()) else { return false };
     log.overdue(wall, max_lag_ms).is_ok_and(|overdue| overdue.is_active_overdue && !overdue.is_sealed_overdue)

@@ -27,7 +27,7 @@ use crate::node::local::LocalNode;
 use crate::node::space::full_disks;
 use crate::replica::Replica;
 
-/// A file that the bucket has.
+/// A local segment whose records are also in the bucket.
 struct TieredSegment {
     next_offset: Offset,
     bytes: u64,
@@ -92,7 +92,7 @@ pub(crate) fn apply_local_retention(
     roll_for_space(local, &replicas, missing > 0, outbox);
 }
 
-/// Tests the objects of all files below an offset, and returns where the first one begins that fails (tiering rule 16).
+/// Returns the offset up to which the objects of a replica's files satisfy `passes`, at most `below` (tiering rule 16).
 fn checked_end(
     local: &LocalNode,
     local_copies: &LocalCopies,
@@ -117,7 +117,8 @@ fn checked_end(
     })
 }
 
-/// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
+/// Deletes a replica's tiered segments below an offset. It goes only by rows that are committed, and that the replica
+/// cannot lose with its page cache (tiering rule 3).
 fn trim_tiered(
     store: &Store,
     replica: &Arc<Replica<DataMachine>>,
@@ -143,7 +144,8 @@ fn trim_tiered(
     let Some(safe) = safe else { return };
 
     let below = below.min(safe);
-    // A disk that is short of space keeps nothing for a replica that is away. That one then gets the few files that are left.
+    // A disk that is short of space keeps nothing for a replica that is away. That one then gets the few files that are
+    // left.
     let trimmed = if is_short { replica.trim_for_space(below) } else { replica.trim(below) };
     if let Err(error) = trimmed {
         tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");

@@ -1,4 +1,10 @@
 //! Retention: moves the log start of partitions, then deletes the segments below it.
+//!
+//! Replicas have different clocks, and must still agree on which records exist. So only the leader decides, and
+//! proposes the new log start as an entry. It goes by whole segments, in the bucket and on the disk. Near a prefix's
+//! disk limit, the log start may also move into a segment.
+//!
+//! Invariant: retention deletes only segments below a committed log start.
 
 use std::sync::Arc;
 
@@ -40,8 +46,9 @@ pub(crate) fn apply_retention(
     trim_all(local, disk_accounts)
 }
 
-/// Applies retention to the partitions whose prefix is near its limit. At the limit, it also seals the compacted ones, whose
-/// active segment has the newest tombstones. The next [`Node::apply_retention`] reports errors.
+/// Applies retention to the partitions whose prefix is near its disk limit. At the limit, it also seals the active
+/// segments of compacted partitions, which have the newest tombstones. Errors are left to the next regular run of
+/// retention.
 pub(crate) fn free_space_of_full_prefixes(
     local: &LocalNode,
     disk_accounts: &DiskAccounts,
@@ -172,7 +179,8 @@ fn has_active_expired(log: &LogHandle, retention_ms: i64, wall: Timestamp) -> Re
     Ok(newest.is_some_and(|newest| newest < oldest_kept))
 }
 
-/// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule 10).
+/// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule
+/// 10).
 fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
     // This reuses the memory of `local`, which may be large.
     let mut segments: Vec<_> =

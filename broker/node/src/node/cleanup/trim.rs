@@ -1,4 +1,5 @@
-//! Deletes segments soon after a log start has moved, for example by DeleteRecords. Retention itself runs too rarely for that.
+//! Deletes segments soon after a log start has moved, for example by DeleteRecords. Retention itself runs too rarely
+//! for that.
 
 use std::sync::Arc;
 
@@ -14,7 +15,8 @@ use crate::node::space::disk_limits::DiskAccounts;
 use crate::node::space::full_disks;
 use crate::replica::Replica;
 
-/// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.
+/// Deletes the segments of partitions whose log start has moved past their first offset, for example by DeleteRecords.
+/// Errors are left to the next regular run of retention.
 pub(crate) fn trim_moved(local: &LocalNode, disk_accounts: &DiskAccounts, outbox: &mut dyn Outbox) {
     for replica in local.replicas.all_data() {
         let Some(view) = replica.committed() else { continue };

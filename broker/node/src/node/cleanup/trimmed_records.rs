@@ -1,8 +1,10 @@
 //! Erases trimmed records whose segment also has later ones, and so may never be deleted.
 //!
-//! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by then. Only a
-//! prefix near its limit of the disk does not wait. Nor does a segment that was already cut when this process first saw
-//! its log: it may have waited under an earlier process, and an early rewrite costs only work.
+//! Such a *cut* segment waits for a pause first. Stream processors trim all the time, and their segments are gone by
+//! then. Only a prefix near its limit of the disk does not wait. Nor does a segment that was already cut when this
+//! process first saw its log: it may have waited under an earlier process, and an early rewrite costs only work.
+//!
+//! Invariant: each waiting segment belongs to a log that the last scan has seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,9 +34,10 @@ pub(crate) struct TrimmedRecords {
 /// The segments that contain the log start of their partition.
 #[derive(Default)]
 struct CutSegments {
-    /// Since when each has waited, by its log and base offset. `None` if it was cut before its log was first seen.
+    /// Since when each segment has waited, by log and base offset. `None` if it already had trimmed records when this
+    /// process first saw its log.
     waiting: BTreeMap<(LogId, Offset), Option<Monotonic>>,
-    /// The logs of the last look.
+    /// The logs that the last scan has seen.
     seen_logs: BTreeSet<LogId>,
 }
 
@@ -43,7 +46,7 @@ struct CutSegment {
     base_offset: Offset,
     log_start: Offset,
     is_sealed: bool,
-    /// Its prefix needs the space.
+    /// Whether the segment's prefix is near its disk limit, so that the rewrite does not wait for the pause.
     is_urgent: bool,
 }
 
@@ -54,7 +57,8 @@ pub(crate) fn is_worth_cutting(reader: &LogReader, log_start: Offset) -> Result<
 }
 
 impl TrimmedRecords {
-    /// Seals or rewrites the cut segments that are due. Several threads may call it.
+    /// Erases trimmed records from segments that also have later records, once their pause is over: it seals such a
+    /// segment, and a later call rewrites it. Several threads may call it.
     pub(crate) fn erase(
         &self,
         local: &LocalNode,
@@ -130,7 +134,8 @@ impl TrimmedRecords {
     }
 }
 
-/// Takes the next step. Returns whether another pause begins.
+/// Seals a segment with trimmed records, or rewrites it if it is sealed. Returns whether its next attempt has to wait
+/// for another pause.
 fn erase_in(
     local: &LocalNode,
     compactions: &Compactions,

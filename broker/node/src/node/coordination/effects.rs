@@ -31,13 +31,13 @@ use crate::peer::requests::OutgoingRequest;
 /// A response that waits for replicas.
 pub(crate) type PendingResponse = Pin<Box<dyn Future<Output = PeerResponse> + Send>>;
 
-/// Where a partition of a transaction is.
+/// What this node knows about the leader of a partition that takes part in a transaction.
 enum Whereabouts {
-    /// A node leads it.
+    /// The node with this id leads the partition.
     LedBy(i32),
-    /// Its topic was deleted.
+    /// The partition's topic was deleted.
     Deleted,
-    /// Nobody knows at the moment.
+    /// The partition has no known leader at the moment.
     Unknown,
 }
 
@@ -46,7 +46,8 @@ pub fn coordinator_partition(topic: &Topic, transactional_id: &str) -> i32 {
     partition_of(transactional_id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))
 }
 
-/// Returns the requests to send to nodes, of which this one may be one.
+/// Delivers the pending effects of machines, and returns the requests that the caller has to send. A request may be
+/// addressed to this node itself.
 pub(crate) fn take_requests(
     local: &LocalNode,
     queues: &NodeQueues,
@@ -67,7 +68,7 @@ pub(crate) fn take_requests(
     local.context.requests.take()
 }
 
-/// Asks the coordinator on this node about a partition of another one.
+/// Asks the transaction coordinator on this node whether a partition belongs to a transaction, or to add it.
 pub(crate) fn verify_partition(
     local: &LocalNode,
     request: &VerifyRequest,
@@ -196,7 +197,8 @@ fn ask_coordinator(local: &LocalNode, from: PartitionId, verify: &Verify, outbox
     local.context.requests.send(coordinator.node_id, request, Box::new(handler), outbox);
 }
 
-/// Sends one request to each node that leads some of the partitions. Those without a known leader are asked later.
+/// Sends a transaction's markers, with one request for each node that leads some of its partitions. The coordinator
+/// repeats those without a known leader.
 fn send_markers(local: &LocalNode, from: PartitionId, markers: WriteMarkers, outbox: &mut dyn Outbox) {
     let WriteMarkers { transactional_id, marker, partitions } = markers;
     // The index comes first, so that the image is at least as new as it says (transaction rule 16).

@@ -11,7 +11,8 @@ use crate::node::local::LocalNode;
 use crate::peer::groups::{GroupsRequest, GroupsResponse};
 use crate::peer::messages::{PeerRequest, PeerResponse};
 
-/// Sends a request to the leader of a partition of `__consumer_offsets`. Without an answer, the caller tries again.
+/// Asks the leader of a partition of `__consumer_offsets` to read or set the offsets of its groups. Resolves to `None`
+/// without a complete answer; the caller then retries.
 pub(crate) fn ask_about_groups(
     local: &LocalNode,
     request: GroupsRequest,
@@ -32,7 +33,7 @@ pub(crate) fn ask_about_groups(
     }
 }
 
-/// Hands a request to a coordinator on this node.
+/// Submits a request for reading or setting groups' offsets to a coordinator on this node.
 pub(crate) fn answer_about_groups(
     local: &LocalNode,
     GroupsRequest { partition, restored, copied, resumed, topic_ids, origins_of }: GroupsRequest,

@@ -1,9 +1,9 @@
-//! Hanging transactions: those that are open in a partition, although no coordinator will end them. They block consumers of
-//! committed records. One can exist only after committed data was lost, as in a forced recovery.
+//! Hanging transactions: those that are open in a partition, although no coordinator will end them. They block
+//! consumers of committed records. One can exist only after committed data was lost, as in a forced recovery.
 //!
-//! A partition is on its transaction's list before its first batch is written, and stays there until its marker is committed.
-//! So a transaction hangs if it is open both before and after all coordinators have said that they do not know it. No clock
-//! takes part in that.
+//! A partition is on its transaction's list before its first batch is written, and stays there until its marker is
+//! committed. So a transaction hangs if it is open both before and after all coordinators have said that they do not
+//! know it. No clock takes part in that.
 
 use std::collections::BTreeSet;
 
@@ -93,7 +93,8 @@ impl HangingTransactions {
     }
 }
 
-/// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not answer.
+/// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not
+/// answer.
 pub(crate) fn find_hanging(
     local: &LocalNode,
     mut candidates: Vec<Candidate>,
@@ -135,7 +136,8 @@ pub(crate) fn find_hanging(
     }
 }
 
-/// Aborts a transaction that [`Self::find_hanging`] has returned. The result is false if it has changed or ended since.
+/// Aborts a transaction that `find_hanging` has returned. Resolves to `false` if the transaction has changed or ended
+/// since.
 pub(crate) fn abort_hanging(
     local: &LocalNode,
     ((topic_id, partition), hanging): Candidate,
@@ -161,7 +163,7 @@ pub(crate) fn abort_hanging(
         }))
 }
 
-/// Answers [`Self::find_hanging`] of any node.
+/// Tells another node, or this one, which of its open transactions the coordinators on this node know.
 pub(crate) fn known_transactions(
     local: &LocalNode,
     request: &KnownRequest,
@@ -173,7 +175,8 @@ pub(crate) fn known_transactions(
     Box::pin(async move { PeerResponse::Known(known_among(&open, &answers.await)) })
 }
 
-/// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads here.
+/// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads
+/// here.
 fn unfinished_transactions(
     local: &LocalNode,
     clock: Clock,

@@ -21,7 +21,7 @@ use crate::node::local::LocalNode;
 use crate::peer::messages::{Lags, PartitionLag, PartitionOffset, PartitionOffsets, PeerRequest, PeerResponse};
 use crate::replica::replies::Reply;
 
-/// Lag leaves out the markers and aborted records among this many batches that a consumer gets. Beyond them, it counts offsets.
+/// The number of batches within which lag leaves out markers and aborted records. Beyond them, it counts offsets.
 const EXACT_BATCHES: usize = 1000;
 
 /// The lag of an offset.
@@ -29,13 +29,14 @@ const EXACT_BATCHES: usize = 1000;
 pub struct Lag {
     /// Records from the offset to the high watermark, without transaction markers and aborted records.
     pub records: i64,
-    /// Timestamp of the first of them, in ms since 1970. `None` if there are none, or if the record has no timestamp.
+    /// Timestamp of the first unread record, in ms since 1970. `None` if there is none, or if it has no timestamp.
     pub since: Option<i64>,
     /// Offsets from the offset to the log start, which can no longer be read.
     pub deleted: i64,
 }
 
-/// Returns the lag as the replica on this node knows it, if there is one. A follower may be slightly behind.
+/// Returns the consumer lag at `offset`, or `None` if this node has no replica of the partition. A follower may be
+/// slightly behind.
 pub(crate) fn lag_of(local: &LocalNode, topic: Uuid, partition: i32, offset: i64) -> Option<Lag> {
     let partition = local.replicas.partition(topic, partition)?;
     let view = partition.committed()?;
@@ -65,7 +66,8 @@ pub(crate) fn lag_of(local: &LocalNode, topic: Uuid, partition: i32, offset: i64
     Some(Lag { records, since, deleted: from.0.saturating_sub(offset.max(0)) })
 }
 
-/// Like [`Self::lag`]. Records that have replaced lost ones count, also below the offset (queue rule 5).
+/// Returns the consumer lag at a position, which may name a term or a client. Records that have replaced lost ones of
+/// that term count as unread, even below the offset (queue rule 5).
 pub(crate) fn lag_at(local: &LocalNode, position: &PartitionOffset) -> Option<Lag> {
     let topic = Uuid::from_slice(&position.topic_id).ok()?;
     let mut offset = position.offset;
@@ -83,7 +85,7 @@ pub(crate) fn lag_at(local: &LocalNode, position: &PartitionOffset) -> Option<La
     lag_of(local, topic, position.partition, offset)
 }
 
-/// Asks the leaders on other nodes, with one request each.
+/// Asks the leaders on other nodes for the consumer lag at these positions, with one request for each node.
 pub(crate) fn request_lags(
     local: &LocalNode,
     positions: Vec<PartitionOffset>,
@@ -109,7 +111,7 @@ pub(crate) fn request_lags(
     replies
 }
 
-/// Answers another node's request.
+/// Returns the consumer lag at each position whose partition has a replica on this node.
 pub(crate) fn local_lags(local: &LocalNode, positions: &PartitionOffsets) -> Lags {
     let mut lags = Vec::new();
     for position in &positions.offsets {

@@ -1,4 +1,5 @@
-//! Finishes the promotion of mirrored topics: each leader ends the mirror in its log, and then tells the controller where.
+//! Finishes the promotion of mirrored topics: each leader ends the mirror in its log, and then tells the controller
+//! where.
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Edit, PartitionEnd};
@@ -28,7 +29,8 @@ struct PromotionRound {
 }
 
 impl Promotions {
-    /// Reports the ends that are committed, and asks again for those that the image still lacks.
+    /// Reports the committed end offsets of promoted partitions to the controller, and asks again for those that the
+    /// image lacks.
     pub(crate) fn finish(&self, local: &LocalNode, image: &Image, clock: Clock, outbox: &mut dyn Outbox) {
         let round = &mut *self.round.lock();
         let mut ends = Vec::new();

@@ -1,4 +1,10 @@
-//! The node's part of queues: passes requests to a partition's leader, and carries loads and saves to the coordinators.
+//! The node's part of queues.
+//!
+//! A queue lives on the leader of its partition, but its state is stored by its group's coordinator, which may be on
+//! another node. This module passes requests to the queue, batches its loads and saves for each coordinator, and wakes
+//! the task that writes dead letters. It also counts dropped records.
+//!
+//! Invariant: the writer of dead letters sleeps only while none are due.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -95,7 +101,7 @@ impl NodeQueues {
         reply
     }
 
-    /// Returns what the queues that this node has led have dropped.
+    /// Returns how many records were dropped from queues while this node led their partitions.
     pub(crate) fn dropped_records(&self, local: &LocalNode) -> DroppedCounts {
         let image = local.image();
         let mut dropped = self.dropped.lock();
@@ -315,7 +321,7 @@ pub(crate) fn store_queues(
     })
 }
 
-/// Sends each leader a request that names its queues among these.
+/// Sends one request to each node that leads some of these queues, and names its queues in it.
 pub(super) fn tell_leaders(
     local: &LocalNode,
     ids: Vec<QueueId>,

@@ -1,4 +1,10 @@
-//! Reports a wrong or jumping clock of this host, and deals with what the majority's time cannot correct.
+//! Reports a wrong or jumping clock of this host.
+//!
+//! The node corrects its wall clock by the majority's time (`crate::cluster::peer_clocks`). That cannot fix two things
+//! that use the host's clock directly: the modification times of files, and the signatures of requests to S3. So the
+//! store is told to distrust those times, and a node that cannot sign gives up its leaderships.
+//!
+//! Invariant: a node counts as unable to sign only after its clock was wrong at several checks in a row.
 
 use highwater_core::config::declared::tiering::REMOTE_BUCKET;
 use highwater_protocol::ids::Monotonic;

@@ -1,4 +1,11 @@
-//! Probes the connections to other nodes, and looks after their windows.
+//! Probes the connections to other nodes, and resizes their replication windows.
+//!
+//! Heartbeats are small and have a connection of their own, so they do not show whether entries get through. A *probe*
+//! is a frame that follows the entries on their connection, and whose arrival the receiver reports at once.
+//! `crate::peer::link` times the probes of one connection; this file decides when to send them, and sums up all links
+//! of the node.
+//!
+//! One late link may be the fault of either end, so only the delay that two links share counts against this node.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -34,7 +41,8 @@ struct Delivery {
     waited_ticks: u32,
 }
 
-/// Whether a node that runs gets nothing over this connection. A proxy or a firewall may have lost it, so a new one may help.
+/// Whether a live peer receives nothing over the connection for `lane`. A proxy or a firewall may have dropped the
+/// connection, so reconnecting may help.
 pub(crate) fn is_connection_dead(local: &LocalNode, stuck_disks: &StuckDisks, to: i32, lane: Lane) -> bool {
     let Some(report) = local.context.reports.of(to) else { return false };
     if lane == Lane::Control {
@@ -100,7 +108,8 @@ fn send_probes(context: &NodeContext, peer: i32, queue: &PeerQueue, outbox: &mut
     }
 }
 
-/// Sends more than a node whose deliveries are behind. Otherwise it could not tell whether it is slow, or only busier.
+/// Sends a series of large probes if a peer's deliveries are behind and this node sends less. Without that comparison,
+/// the peer could not tell whether it is slow or only busier.
 fn answer_probe_requests(local: &LocalNode, peers: &[i32]) {
     let own = local.node_id();
     let table = local.context.reports.table();

@@ -1,4 +1,5 @@
-//! Acts when the memory for the state of machines is short.
+//! Acts when the memory for the state of machines is short: expires idle producers, and logs which kind of state or
+//! which partition is at its limit. `crate::cluster::state_memory` does the accounting.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -25,7 +26,8 @@ pub(crate) struct MemoryCheck {
 }
 
 impl MemoryCheck {
-    /// Has idle producers forgotten, and logs what is short. Call it about once a second.
+    /// Logs each kind of state whose memory is nearly used up, and expires idle producers early if theirs is. Call it
+    /// about once a second.
     pub(crate) fn check(&self, local: &LocalNode, now: Monotonic, outbox: &mut dyn Outbox) {
         count_objects(local);
         self.log_short_memory(&local.context, now);
@@ -39,7 +41,8 @@ impl MemoryCheck {
         }
     }
 
-    /// Finds the partitions that have lately rejected a new producer, and logs each when it begins. Call it about once a second.
+    /// Finds the partitions that have lately rejected a new producer, and logs each when it begins. Call it about once
+    /// a second.
     pub(crate) fn check_producer_limits(&self, local: &LocalNode, now: Monotonic) {
         let mut at_limit = BTreeSet::new();
         for replica in local.replicas.all_data() {
@@ -79,7 +82,7 @@ impl MemoryCheck {
     }
 }
 
-/// Tells the node what its process uses. Without that, it counts only the state of its machines.
+/// Tells the node how much memory its process uses. Without this call, the node counts only the state of its machines.
 pub(crate) fn set_measured_memory(local: &LocalNode, memory: MemoryUse) {
     local.context.memory.set_measured(memory);
     count_segments(local);

@@ -1,6 +1,14 @@
-//! A node judges itself by the progress of its disk and its links, and says the result in its heartbeats.
+//! Finds out whether this node's disk or links are slow or broken, and demotes the node if so.
 //!
-//! A node that is *demoted* hands its leaderships to nodes that are not. This is advice to Raft, and no rule of safety needs it.
+//! A leader with a slow disk or a bad link slows down all its partitions, and Raft does not replace it. No fixed
+//! threshold fits every disk and network. So at each tick the node compares its own throughput with what the others
+//! report, and its view of the links with theirs. The result is its [`NodeReport`], which its heartbeats carry.
+//!
+//! A *demoted* node transfers its leaderships to nodes that are not demoted. Each repeated demotion lasts twice as
+//! long, so that leaderships do not keep moving. This is advice to Raft, and no safety rule depends on it.
+//!
+//! Invariant: a node is send-only at most as long as it is isolated, and the length of a demotion stays within its
+//! limits.
 
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
@@ -38,13 +46,13 @@ struct Measurements {
     slow_links_until: Monotonic,
     /// The most bytes that this node's links delivered in one measurement while they counted as slow.
     slow_links_bytes: u64,
-    /// For how long this node has missed a node that others reach.
+    /// For how many ticks this node has had no working link to a peer that other nodes reach.
     cut_ticks: u32,
     /// For how many ticks this node has had no peer with which heartbeats pass in both directions.
     isolated_ticks: u32,
-    /// For how long it has heard no node, although they answer its requests.
+    /// For how many ticks this node has received no heartbeat, although its peers answer its requests.
     send_only_ticks: u32,
-    /// The bytes of the last message for which it lacked the memory, and until when it reports that.
+    /// The size of the last message that this node dropped for lack of memory, and until when it reports that.
     missing_memory: Option<(u64, Monotonic)>,
     demoted_until: Monotonic,
     /// How long this node stays demoted once it is healthy again.
@@ -70,7 +78,8 @@ impl Measurements {
 }
 
 impl SelfCheck {
-    /// Looks after the windows and links, and writes the report of this node. Call it at each tick.
+    /// Checks the links and the disk of this node, resizes the replication windows, and stores the node's new report.
+    /// Call it at each tick.
     pub(crate) fn check(
         &self,
         local: &LocalNode,
@@ -107,12 +116,13 @@ impl SelfCheck {
         }
     }
 
-    /// Whether this node has exchanged heartbeats with no other one for seconds. They may all be down.
+    /// Whether this node has exchanged heartbeats with no peer for several seconds. The peers may also all be down.
     pub(crate) fn is_isolated(&self) -> bool {
         self.state.lock().isolated_ticks >= BROKEN_LINK_TICKS
     }
 
-    /// Notes that this node has given up a message of another node, for which it lacked this much memory.
+    /// Notes that this node has dropped a peer's message of `bytes` bytes for lack of memory. Its heartbeats report
+    /// that for a while.
     pub(crate) fn note_missing_memory(&self, bytes: usize, now: Monotonic) {
         self.state.lock().missing_memory = Some((bytes as u64, now.after_ms(MISSING_MEMORY_NAMED_MS)));
     }
@@ -157,7 +167,7 @@ impl SelfCheck {
 
         // A running flush may be nearly done, and background work may be what keeps the disk busy.
         let at_best = Throughput { bytes: flushes.bytes.max(unflushed_bytes).max(background.bytes), ..flushes };
-        // No disk is busy with as little as the least window.
+        // Ignore a backlog below the minimum replication window: it cannot saturate a disk.
         if is_slow(local, at_best, |other| other.flushes, LEAST_PEER_WINDOW_BYTES, nodes) {
             check.slow_disk_until = now.after_ms(SLOW_DISK_NAMED_MS);
         }
@@ -168,7 +178,7 @@ impl SelfCheck {
         if was_slow {
             link_check::probe_links(local, peers, check.slow_links_bytes);
         }
-        // Links that deliver less than a probe may be stalled, which has another cure.
+        // A link that delivers less than one probe may be stalled rather than slow; `check_links` handles that.
         let is_delivering =
             (links.has_entries_in_flight || was_slow) && report.deliveries.bytes >= LINK_PROBE_BYTES as u64;
         report.asks_for_probes = is_delivering && report.deliveries.is_behind();
@@ -221,7 +231,8 @@ impl SelfCheck {
     }
 }
 
-/// Fewer than half of the nodes can be slow.
+/// Whether this node's throughput is far below that of most other nodes. It is never so if half of the nodes would then
+/// count as slow.
 fn is_slow(
     local: &LocalNode,
     throughput: Throughput,
@@ -247,8 +258,8 @@ fn broken_peers(local: &LocalNode, peers: &[i32]) -> Vec<i32> {
     registered.filter(|peer| table.is_broken(local.node_id(), *peer) && table.is_connected(*peer)).collect()
 }
 
-/// Both ends of a single broken link are demoted, so that the leaders reach all nodes. If one end has more broken links than
-/// the other, only that one does.
+/// Whether this node has at least as many broken links as a peer that it is cut off from. Both ends of a single broken
+/// link are then demoted, so that the leaders reach all nodes; otherwise only the end with more broken links is.
 fn has_worst_links(context: &NodeContext, cut_from: &[i32]) -> bool {
     if planted!(CutLinkIgnored) {
         return false;

@@ -1,4 +1,5 @@
-//! The nodes whose heartbeats say that they hear nobody. They count as lost, so the controller fences them.
+//! The *send-only* peers: their heartbeats arrive, and say that they receive none themselves. Such a node cannot lead
+//! or follow, so it counts as lost, and the controller fences it.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::limits::{SILENCE_MS, SLOWEST_HEARTBEAT_MS};
 
-/// When each has last said so.
+/// The send-only peers, each with the time of its last heartbeat.
 #[derive(Default)]
 pub(crate) struct SendOnlyNodes(Mutex<BTreeMap<i32, Monotonic>>);
 

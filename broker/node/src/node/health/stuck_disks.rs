@@ -1,7 +1,10 @@
-//! What follows from a disk that does not respond. Its node cannot hand its leaderships over: a blocked write may hold a replica's
-//! lock, and its own vote waits for the disk. So it says that in its heartbeats, and its peers treat it as lost until the disk is back.
+//! What follows from a disk that does not respond. Its node cannot hand its leaderships over: a blocked write may hold
+//! a replica's lock, and its own vote waits for the disk. So it says that in its heartbeats, and its peers treat it as
+//! lost until the disk is back.
 //!
 //! They do so only if they can do without it. A node alone just waits, and so do nodes that share the stuck storage.
+//!
+//! Invariant: the flag that each Raft message reads without the lock is set exactly while a node is listed.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -52,13 +55,13 @@ impl StuckDisks {
         self.insert(node_id, treatment);
     }
 
-    /// Whether this node has to give up its leaderships for a slow disk, and a write keeps it from that. The disk then counts
-    /// as stuck.
+    /// Whether a blocked write keeps this node from transferring its leaderships away from its slow disk. The disk then
+    /// counts as stuck.
     pub(crate) fn is_handover_blocked(&self) -> bool {
         self.blocked_checks.load(Ordering::Relaxed) >= BLOCKED_HANDOVER_CHECKS
     }
 
-    /// Updates [`Self::is_handover_blocked`].
+    /// Counts the checks in a row at which a write to this node's slow disk blocks one of its leaders.
     pub(crate) fn check_handover(&self, local: &LocalNode, image: &Image) {
         let checks = &self.blocked_checks;
         let has_slow_disk = local.context.reports.of(local.node_id()).is_some_and(|report| report.has_slow_disk);
@@ -80,7 +83,8 @@ impl StuckDisks {
         self.treatment(node_id).is_some()
     }
 
-    /// Whether the disk of this node is stuck or it hears nobody, and others lead in its place.
+    /// Whether the peers treat this node as lost and lead in its place, because its disk is stuck or it receives no
+    /// heartbeats.
     pub(crate) fn is_deposed(&self, local: &LocalNode) -> bool {
         let own = local.node_id();
         self.ignores(own) || local.context.reports.of(own).is_some_and(|report| report.is_send_only)

@@ -1,4 +1,5 @@
-//! Judges whether a node keeps up. A commit waits for flushes and for the delivery of entries, and both are judged alike.
+//! Measures whether a node keeps up. A commit waits for flushes and for the delivery of entries, and both are measured
+//! in the same way: the bytes done in the last ticks, and how long work has waited.
 //!
 //! Time is counted in ticks. So work counts while it waits, and a pause of the process does not.
 
@@ -9,7 +10,7 @@ use crate::peer::reports::Throughput;
 
 /// A slow node needs this many times as long as another, both for an entry and for a byte.
 const SLOW_FACTOR: u64 = 3;
-/// A longer wait counts as this one, which limits the memory while a disk hangs.
+/// The longest wait that is measured, in ticks. It limits the memory that the measurement takes while a disk hangs.
 const LONGEST_WAIT_TICKS: usize = 1200;
 
 /// Measures the throughput of flushes or of deliveries.
@@ -24,7 +25,7 @@ struct Sample {
 /// Finds out for how long the oldest unflushed entry has waited.
 #[derive(Default)]
 pub(crate) struct FlushAges {
-    /// The count of appended bytes at each tick, until so many are flushed.
+    /// The total of appended bytes at each tick whose entries are not all flushed yet.
     appended: VecDeque<u64>,
     flushed: u64,
 }
@@ -44,7 +45,8 @@ impl ThroughputMeter {
 }
 
 impl FlushAges {
-    /// Returns the arguments of [`ThroughputMeter::tick`].
+    /// Returns the bytes that were flushed since the last tick, and for how many ticks the oldest unflushed entry has
+    /// waited.
     pub(crate) fn tick(&mut self, appended_bytes: u64, unflushed_bytes: u64) -> (u64, u32) {
         let before = self.flushed;
         self.flushed = before.max(appended_bytes.saturating_sub(unflushed_bytes));
@@ -63,7 +65,8 @@ impl Throughput {
         self.late_ticks >= THROUGHPUT_TICKS as u64 * 4 / 5 && self.wait_ms >= SLOW_FACTOR * RAFT_TICK_MS
     }
 
-    /// Whether this node is behind, while most of those with work do as much in far less time. They may do `spare_bytes` less.
+    /// Whether this node is behind, while most busy nodes do as many bytes in far less time. They may do up to
+    /// `spare_bytes` less.
     pub(crate) fn is_slow_among(self, others: impl Iterator<Item = Self>, spare_bytes: u64) -> bool {
         if !self.is_behind() {
             return false;

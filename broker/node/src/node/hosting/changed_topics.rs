@@ -1,5 +1,5 @@
-//! What a new image changes for the replicas of this node. With 10,000 topics, creating or deleting one must not require a
-//! look at every replica.
+//! What a new image changes for the replicas of this node. With 10,000 topics, creating or deleting one must not
+//! require a look at every replica.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

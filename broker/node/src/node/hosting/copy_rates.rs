@@ -1,7 +1,7 @@
 //! The rates at which this node copies logs to new replicas. Kafka's reassignment tool sets them with `--throttle`.
 //!
-//! Leaders keep both rates, because a follower cannot slow down the entries that they push. The leaders that copy to one node share its
-//! rate equally.
+//! Leaders keep both rates, because a follower cannot slow down the entries that they push. The leaders that copy to
+//! one node share its rate equally.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub(crate) struct NewReplicas {
     replicas: Vec<(PartitionId, i32)>,
 }
 
-/// Gives the throttle the rates that are in force.
+/// Refills the throttle for copying to new replicas, at the rates that are in force.
 pub(super) fn refill_throttle(local: &LocalNode, image: &Arc<Image>, new: &mut NewReplicas, now: Monotonic) {
     let mut rates = BTreeMap::new();
     for node_id in local.context.peers.nodes() {
@@ -48,7 +48,7 @@ pub(crate) fn fixed_follower_rate(local: &LocalNode) -> Option<u64> {
     u64::try_from(FOLLOWER_REPLICATION_THROTTLED_RATE.get(&**local.static_config())?).ok()
 }
 
-/// Returns the leaders that copy to each node.
+/// Returns, for each node with new replicas, the nodes whose leaders copy to them.
 fn senders_by_node(local: &LocalNode, image: &Arc<Image>, new: &mut NewReplicas) -> BTreeMap<i32, BTreeSet<i32>> {
     if !Arc::ptr_eq(&new.image, image) {
         *new = NewReplicas { image: Arc::clone(image), replicas: Vec::new() };

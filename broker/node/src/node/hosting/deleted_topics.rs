@@ -41,7 +41,7 @@ impl DeletedTopics {
         }
     }
 
-    /// Whether a topic of this name was deleted.
+    /// Whether a topic of this name was deleted since this node started, and not created again.
     pub(crate) fn contains(&self, local: &LocalNode, topic: &str) -> bool {
         self.update(&local.image());
         self.0.lock().names.contains(topic)

@@ -1,4 +1,5 @@
-//! Logs that the cluster no longer uses, but that may hold the last copy of acknowledged records. Their files are kept (rule 22).
+//! Logs that the cluster no longer uses, but that may hold the last copy of acknowledged records. Their files are kept
+//! (rule 22).
 
 use std::sync::Arc;
 
@@ -12,7 +13,8 @@ use highwater_storage::store::OpenedLog;
 use crate::node::local::LocalNode;
 use crate::replica::Replica;
 
-/// Deletes a log, and keeps its files in a folder whose name begins with `label`. If they cannot be kept, the log stays.
+/// Deletes a log, and keeps its files in a folder whose name begins with `label`. If they cannot be kept, the log
+/// stays.
 pub(super) fn archive_log(local: &LocalNode, log: LogId, label: &str) -> Result<(), StorageError> {
     if let Some(folder) = local.store.keep_files(log, label)? {
         let message = "kept the files of a log that the cluster continues without. `highwater inspect FOLDER --records` prints its records; delete the folder when you no longer need them";
@@ -21,13 +23,13 @@ pub(super) fn archive_log(local: &LocalNode, log: LogId, label: &str) -> Result<
     local.store.delete_log(log)
 }
 
-/// Whether a log has had records. Nobody knows that of a damaged one.
+/// Whether a log has ever had records. A damaged log counts as if it had.
 pub(crate) fn has_records(opened: &OpenedLog) -> bool {
     opened.damage.is_some() || opened.log.next_offset() > Offset(0)
 }
 
-/// Whether a replica that is being removed may have records that its partition lacks, because another replica has continued
-/// alone without it.
+/// Whether a replica that is being removed may have records that its partition lacks, because another replica has
+/// continued alone without it.
 pub(crate) fn was_left_out_with_records<M: Machine>(replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
     let status = replica.raft_status();
     let alone_in_term = partition.sole_voter.map_or(0, |alone| alone.term);
@@ -36,7 +38,8 @@ pub(crate) fn was_left_out_with_records<M: Machine>(replica: &Arc<Replica<M>>, p
     is_left_out && has_records
 }
 
-/// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just before.
+/// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just
+/// before.
 pub(crate) fn was_replaced_with_records<M: Machine>(replica: &Replica<M>, image: &Image) -> bool {
     let is_replaced = image.bucket.deleted.get(&replica.key().topic_id).is_some_and(|topic| topic.name.is_empty());
     is_replaced && replica.reader().next_offset() > Offset(0)

@@ -1,5 +1,11 @@
-//! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas,
-//! continue operations, and move leadership off nodes that are unfit for it.
+//! Carries out the changes of replicas that the controller has decided, and asks it to replace offline replicas.
+//!
+//! The controller only writes the wanted replicas into the image. The leader of each Raft group has to change its
+//! membership, and report when that is done. The node that leads the controller also takes the next steps of
+//! operations, such as a drain. All of this is repeated at each run of the periodic tasks until the image shows the
+//! result, so lost requests and new leaders do no harm.
+//!
+//! Invariant: the list of changing partitions belongs to the image that is stored with it.
 
 use std::sync::Arc;
 
@@ -28,8 +34,8 @@ pub(crate) struct MembershipChanges {
     pending: Mutex<PendingWork>,
 }
 
-/// What the newest image leaves to do. It is worked out once for each image, so that an idle node does not look at every partition of
-/// the cluster ten times a second.
+/// The membership changes that one image leaves to this node. They are worked out once for each image, so that an idle
+/// node does not scan all partitions ten times a second.
 #[derive(Default)]
 struct PendingWork {
     image: Arc<Image>,
@@ -121,7 +127,8 @@ fn change_memberships(local: &LocalNode, work: &PendingWork, clock: Clock, outbo
     }
 }
 
-/// Does the same for the controller's Raft group if this node leads it, and takes the next steps of operations.
+/// If this node leads the controller, changes the membership of its Raft group as the image says, and takes the next
+/// steps of operations.
 fn lead_controller(local: &LocalNode, work: &mut PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
     let image = &work.image;
     let Some(group) = &image.controllers else { return };

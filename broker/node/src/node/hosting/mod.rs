@@ -1,6 +1,8 @@
-//! The replicas that run on this node, and the delivery of Raft messages to them.
+//! Decides which replicas run on this node, and with which logs.
 //!
-//! Only two things change which replicas there are: a new image (`reconcile.rs`), and a finished segment transfer (`install.rs`).
+//! Only two things change the set of replicas: a new image (`reconcile`), and a finished segment transfer (`transfer`,
+//! `install`). `membership_changes` brings the Raft groups in line with the image. `deleted_topics` and
+//! `new_partitions` tell metadata requests what has changed lately.
 
 pub(crate) mod changed_topics;
 pub(crate) mod copy_rates;

@@ -1,5 +1,5 @@
-//! New partitions whose first leaders this node does not know yet. Metadata omits them until then, because some clients keep
-//! the first metadata that they get, and would wait for a leader for ever.
+//! New partitions whose first leaders this node does not know yet. Metadata omits them until then, because some clients
+//! keep the first metadata that they get, and would wait for a leader for ever.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -20,7 +20,7 @@ pub(crate) struct NewPartitions(Mutex<Additions>);
 #[derive(Default)]
 struct Additions {
     image: Arc<Image>,
-    /// The oldest come first.
+    /// The additions that still lack a leader, oldest first.
     waiting: Vec<Addition>,
 }
 
@@ -58,8 +58,8 @@ impl Addition {
 }
 
 impl NewPartitions {
-    /// Returns the first partition that metadata still omits, for each topic that has one. It covers all images that were
-    /// taken before the call. A partition that has been listed stays so.
+    /// Returns, by topic id, the first new partition that metadata omits because it has never had a leader. The result
+    /// covers every image that the caller read before the call. A partition that has been listed stays listed.
     pub(crate) fn unlisted(&self, local: &LocalNode, now: Monotonic) -> BTreeMap<Uuid, i32> {
         let mut additions = self.0.lock();
         let image = local.image();

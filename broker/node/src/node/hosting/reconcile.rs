@@ -1,4 +1,16 @@
-//! Creates and removes replicas. The image says which run on this node, and the store has their logs.
+//! Creates and removes replicas, so that this node runs those that the controller has assigned to it.
+//!
+//! The image says which replicas belong here, and the store has logs that may be older or newer than any image.
+//! Deleting a log on the word of a stale image would lose records, and starting an empty replica under a Raft id that
+//! has already voted would break Raft.
+//!
+//! So nothing happens until the image has this process's registration, and so is at least as new as its start. Each
+//! image is then compared with the last: replicas are removed first, because a new one may take over the log of an old
+//! one, then updated, then created. A replica that cannot be created is retried, and does not hold up the others. Logs
+//! that the first image does not name are deleted or archived.
+//!
+//! Invariant: once an image has been applied, no recovered log is left without a replica, and the cluster is at the
+//! base level.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,7 +56,8 @@ pub(crate) struct RecoveredLogs {
     pub(crate) logs: BTreeMap<String, OpenedLog>,
     /// Logs that the journal knows but that have no folder.
     pub(crate) lost: Vec<LogId>,
-    /// The directory has given up its copy of the controller's log. The cluster may never have heard of some of its topics.
+    /// The directory has given up its copy of the controller's log. The cluster may never have heard of some of its
+    /// topics.
     pub(crate) has_rejoined: bool,
 }
 
@@ -418,7 +431,8 @@ fn remove_absent<M: HostedMachine>(
     Ok(first_error?)
 }
 
-/// Closes a replica that is no longer assigned. Its log goes to the replica that takes over, to the folder `kept`, or is deleted.
+/// Closes a replica that is no longer assigned. Its log goes to the replica that takes over, to the folder `kept`, or
+/// is deleted.
 fn close_and_remove<M: HostedMachine>(
     local: &LocalNode,
     replica: &Arc<Replica<M>>,
@@ -436,8 +450,8 @@ fn close_and_remove<M: HostedMachine>(
     let was_left_out = assigned.is_some_and(|assigned| was_left_out_with_records(replica, assigned));
     Replica::close(replica, ReplicaError::Closing, outbox);
 
-    // Look at the rest only now. Until the replica is closed, a produce that found it before its removal may append, and a
-    // message of its leader may show a conflict.
+    // Look at the rest only now. Until the replica is closed, a produce that found it before its removal may append,
+    // and a message of its leader may show a conflict.
     let has_conflict = assigned.is_some() && local.context.progress.has_conflict(replica.raft_id());
     let is_kept = was_left_out || has_conflict || was_replaced_with_records(replica, image);
 
@@ -466,8 +480,8 @@ fn forget_leaders_of_deleted(local: &LocalNode, changed: &ChangedTopics<'_>, bef
     });
 }
 
-/// Lets a log continue alone, if the controller has chosen it and that has not happened yet. Returns `false` if the log lacks
-/// entries for which it was chosen.
+/// Lets a log continue alone, if the controller has chosen it and that has not happened yet. Returns `false` if the log
+/// lacks entries for which it was chosen.
 fn continue_if_complete(
     local: &LocalNode,
     key: &ReplicaKey,

@@ -24,7 +24,7 @@ use crate::node::space::full_disks;
 use crate::peer::messages::{PeerRequest, PeerResponse, Piece, PieceRequest, TransferOffer};
 use crate::peer::transfers::{Incoming, Outgoing};
 
-/// What follows a received piece.
+/// The state of a segment transfer after one of its pieces was stored.
 enum TransferProgress {
     /// Another piece was requested.
     Continues,
@@ -66,8 +66,8 @@ pub(crate) fn start_transfer(
     request_piece(local, partition_id, from, request, outbox);
 }
 
-/// Handles received pieces, and drops transfers that have timed out. Reads and writes files, so call it from the
-/// maintenance thread.
+/// Stores the received pieces of segment transfers, and drops transfers that have timed out. It reads and writes files,
+/// so call it from the maintenance thread.
 pub(crate) fn continue_transfers(local: &LocalNode, reconciler: &Reconciler, clock: Clock, outbox: &mut dyn Outbox) {
     let (arrived, timed_out) = take_due_transfers(&local.context, clock.now);
 

@@ -40,7 +40,8 @@ pub(super) fn awaits_consent_to_acls(local: &LocalNode, image: &Image) -> bool {
     local.options.lacks_consent_to_acls && image.predates_acls()
 }
 
-/// Returns what keeps the cluster below [`BASE_LEVEL`] and what the operator can do, if it needs the operator.
+/// Returns why `highwater.version` stays below the base level and what the operator can do, or `None` if no operator is
+/// needed.
 pub(crate) fn base_level_obstacle(local: &LocalNode) -> Option<String> {
     let image = local.image();
     let level = image.formats_level().filter(|level| *level < BASE_LEVEL)?;

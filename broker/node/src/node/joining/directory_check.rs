@@ -1,4 +1,11 @@
-//! The node's part in noticing old copies of data directories: it compares at each heartbeat, and saves what it has seen.
+//! The node's part in noticing a data directory that was restored from an old copy. `crate::cluster::progress` has the
+//! rule.
+//!
+//! Each heartbeat is compared with what this node has seen before. That knowledge has to survive a restart, so it is
+//! saved in the file `progress`: at once if it is urgent, and otherwise about once a second. A node works without the
+//! file, so that it also starts on a full disk.
+//!
+//! Invariant: a node exits for a refusal only after it has tried to save that refusal.
 
 use highwater_protocol::ids::Monotonic;
 use highwater_storage::store::Store;
@@ -42,7 +49,8 @@ impl ProgressSaves {
         self.0.lock().refusal.clone()
     }
 
-    /// Asks for a save from time to time, and for a flush of the commit indexes that wait for one.
+    /// Marks a save of the file `progress` as due about once a second, and then also asks for a flush of waiting commit
+    /// indexes.
     pub(crate) fn schedule(&self, context: &NodeContext, now: Monotonic, outbox: &mut dyn Outbox) {
         let mut saves = self.0.lock();
         if saves.next <= now {
@@ -64,7 +72,8 @@ impl ProgressSaves {
         Ok(())
     }
 
-    /// Saves what is urgent, and the rest if it `is_due`. A node works without the file, so that it starts on a full disk, too.
+    /// Writes the file `progress` if it has urgent changes, or if `is_due` and it has any. A failure is only logged, so
+    /// that a node starts on a full disk, too.
     pub(crate) fn save(&self, local: &LocalNode, is_due: bool) {
         let progress = &local.context.progress;
         let has_marks = has_marks(local);
@@ -91,7 +100,8 @@ impl ProgressSaves {
         assert!(state.written.journal_sequence <= store.durable_sequence(), "the journal has moved backwards");
     }
 
-    /// Writes an empty journal record if only topics with `flush.mode=os` have got records, because marks count journal records.
+    /// Writes an empty journal record if only topics with `flush.mode=os` have got records, because marks count journal
+    /// records.
     fn advance_journal(&self, local: &LocalNode) -> Result<(), Fatal> {
         let saves = self.0.lock();
         let before = saves.written;

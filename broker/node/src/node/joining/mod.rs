@@ -1,4 +1,9 @@
-//! How a node becomes and stays a member of its cluster.
+//! How a node becomes and stays a member of its cluster, and how it notices that its data directory does not belong
+//! there.
+//!
+//! `registration` announces each process to the controller. `directory_check` catches a directory that was restored
+//! from an old copy, and `other_clusters` one that has formed a cluster of its own. `recover_cluster` is the operator's
+//! way out after most nodes are lost.
 
 pub(crate) mod base_level;
 pub(crate) mod directory_check;

@@ -19,7 +19,7 @@ use crate::node::local::LocalNode;
 /// The other clusters that this node was in contact with lately.
 #[derive(Default)]
 pub(crate) struct OtherClusters {
-    /// The last contact with each of their nodes.
+    /// The last contact with each node of another cluster, by node id.
     nodes: Mutex<BTreeMap<i32, Contact>>,
     /// The last contact for which this node pauses.
     pause: Mutex<Option<Contact>>,
@@ -40,7 +40,8 @@ impl Contact {
 }
 
 impl OtherClusters {
-    /// Handles a node that has connected or answered, and may belong to another cluster.
+    /// Handles a node that has connected or answered and may belong to another cluster. This node stops serving if the
+    /// contact shows that it is a second cluster.
     pub(crate) fn receive_caller(&self, local: &LocalNode, reconciler: &Reconciler, caller: &Caller, now: Monotonic) {
         let contact = Contact { cluster_id: caller.cluster_id, at: now };
         if caller.cluster_id != local.identity.cluster_id {
@@ -98,7 +99,7 @@ impl OtherClusters {
         ))
     }
 
-    /// Forgets what no longer applies, and decides whether this node is a second cluster.
+    /// Forgets old contacts with other clusters, and decides again whether this node is a second cluster.
     pub(crate) fn check(&self, local: &LocalNode, now: Monotonic) {
         self.nodes.lock().retain(|_, contact| contact.is_recent(now));
         self.pause.lock().take_if(|contact| !contact.is_recent(now));
@@ -132,7 +133,7 @@ impl OtherClusters {
     }
 }
 
-/// Returns the address at which this cluster has a node; empty if only the configuration names that node.
+/// Returns the peer address that the cluster has for a node. It is empty if only the configuration names that node.
 pub(crate) fn claimed_address(local: &LocalNode, node_id: i32) -> String {
     let image = local.image();
     match image.operations.nodes.get(&node_id) {
@@ -155,7 +156,8 @@ pub(crate) fn cluster_report(local: &LocalNode, reconciler: &Reconciler, to: i32
     }
 }
 
-/// Returns the facts for the rule, if no other node has ever joined this cluster, or all have left.
+/// Returns what [`SingleNode::reaction_to`] needs to know about this node. `None` if its cluster has other nodes, or it
+/// is not ready.
 fn as_single_node(local: &LocalNode, reconciler: &Reconciler) -> Option<SingleNode> {
     // Until then, the image may lack the newest entries, or be that of a predecessor.
     if !reconciler.has_reconciled() {

@@ -1,7 +1,8 @@
 //! Recovers a cluster that has lost most of its nodes for good, and with them the controller.
 //!
 //! An operator stops the remaining nodes and chooses one. Its replica of the controller's log continues alone. The
-//! other remaining nodes join it again and keep their partitions. A directory that its cluster refuses rejoins in the same way.
+//! other remaining nodes join it again and keep their partitions. A directory that its cluster refuses rejoins in the
+//! same way.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,7 +26,8 @@ use crate::replica::page_cache_loss::continue_alone;
 use crate::replica::raft_storage::term_number;
 use crate::replica::rebuild::rebuild;
 
-/// The lost nodes may have led in this many terms that the chosen one did not hear of.
+/// How far a recovery raises the controller's term. The lost nodes may have led in terms that the chosen node never
+/// heard of.
 const TERM_GAP: u64 = 1000;
 
 /// The data directory of a stopped node.
@@ -112,8 +114,8 @@ impl StoppedNode {
         self.accept_directory()
     }
 
-    /// Makes this node join its cluster again at its next start, with its partitions. It keeps its copy of the controller's log until
-    /// the cluster has admitted it, because there may be no other.
+    /// Makes this node join its cluster again at its next start, with its partitions. It keeps its copy of the
+    /// controller's log until the cluster has admitted it, because there may be no other.
     pub fn rejoin(mut self, random: &mut dyn FnMut() -> u64) -> Result<(), NodeError> {
         let has_peers =
             self.image().is_ok_and(|(image, _)| image.brokers.len() != 1) || !self.progress.peers.is_empty();
@@ -128,7 +130,8 @@ impl StoppedNode {
         self.progress.write(self.disk.as_ref(), &self.root)?;
 
         if self.refusal().is_some() {
-            // To the controller, this is a new disk: all its replicas get new Raft ids, and learn before they vote (rule 12).
+            // To the controller, this is a new disk: all its replicas get new Raft ids, and learn before they vote
+            // (rule 12).
             self.identity.directory_id = random_uuid(random);
             self.progress.conflicts.clear();
         }
@@ -163,7 +166,8 @@ impl StoppedNode {
     }
 }
 
-/// Replaces the controller's log of a directory that has rejoined by an empty one, before its new Raft id says anything.
+/// Replaces the controller's log of a directory that has rejoined by an empty one, before its new Raft id says
+/// anything.
 pub(crate) fn finish_rejoin(
     disk: &dyn Disk,
     root: &Path,

@@ -1,4 +1,10 @@
-//! Registration.
+//! Registers this process with the controller, and fences the brokers that have fallen silent.
+//!
+//! A node starts its partitions only from an image that has its own registration, because that image cannot be older
+//! than the start. The request may be lost, and the controller may have no leader. So the node repeats it at each run
+//! of the periodic tasks until the image has it, and again after it was fenced.
+//!
+//! Invariant: a node registers only after its peers have compared its data directory (safety rule 21).
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Registered, Reply as Controlled, Request, requests};

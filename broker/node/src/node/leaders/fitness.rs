@@ -1,4 +1,8 @@
-//! Fitness.
+//! Moves leaderships off a node that is unfit to lead, or is about to stop.
+//!
+//! A node may be demoted, full or drained, and so may the nodes that could take over. If leaderships moved between
+//! equally unfit nodes, they would never come to rest. So nodes are ranked, and a running node transfers a leadership
+//! only to a node of a strictly better rank. A stopping node takes the best that is left.
 
 use std::sync::Arc;
 
@@ -19,7 +23,7 @@ enum Fitness {
     Well,
     Demoted,
     Full,
-    /// It is drained or leaving.
+    /// The node is drained or leaving the cluster.
     Inactive,
 }
 
@@ -51,7 +55,8 @@ pub(super) fn has_link(context: &NodeContext, one: i32, other: i32) -> bool {
     !context.reports.table().is_broken(one, other)
 }
 
-/// Whether another node would keep a leadership. Its own word counts too, because either image may be out of date.
+/// Whether another node would keep a leadership that it is given. Its heartbeat counts as well as the image, because
+/// either node's image may be out of date.
 pub(super) fn takes_leaderships(context: &NodeContext, image: &Image, node_id: i32) -> bool {
     image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
         && image.operations.mode(node_id) == Mode::Active

@@ -1,6 +1,9 @@
 //! Returns leaderships to the preferred replicas, as fast as their nodes take them.
 //!
-//! A *pass* tries each partition once. A transfer that fails blocks writes until it times out, so it must not be repeated at once.
+//! A *pass* tries each partition once. A transfer that fails blocks writes until it times out, so it must not be
+//! repeated at once.
+//!
+//! Invariant: a pass tries no partition twice, and at most [`LEADERS_MOVED_AT_A_TIME`] of its transfers run at once.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -42,7 +45,7 @@ impl LeaderBalance {
         self.has_handed_over.store(has_handed_over, Ordering::Relaxed);
     }
 
-    /// Starts a transfer for each one that has ended, and begins a new pass when that is due.
+    /// Starts further transfers to preferred replicas as earlier ones end, and begins a new pass when that is due.
     pub(crate) fn balance(
         &self,
         local: &LocalNode,
@@ -71,7 +74,7 @@ impl LeaderBalance {
         }
     }
 
-    /// Whether this node is unfit to lead, and has just found that it leads no partition.
+    /// Whether this node is unfit to lead, and led no partition at the last run of the periodic tasks.
     pub(crate) fn has_handed_over(&self) -> bool {
         self.has_handed_over.load(Ordering::Relaxed)
     }

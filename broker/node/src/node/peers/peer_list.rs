@@ -1,7 +1,10 @@
-//! Which other nodes there are, and where. The image lists them, and the configuration adds those that it does not know yet.
+//! Which other nodes there are, and where. The image lists them, and the configuration adds those that it does not know
+//! yet.
 //!
-//! A node that was away may not know the controller's leader, and so cannot get the image that lists it. While a node has no
-//! controller, it therefore asks the nodes that it knows for their lists.
+//! A node that was away may not know the controller's leader, and so cannot get the image that lists it. While a node
+//! has no controller, it therefore asks the nodes that it knows for their lists.
+//!
+//! Invariant: this node has a send queue for exactly the other nodes of the list.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,12 +42,13 @@ struct KnownNodes {
 }
 
 impl PeerList {
-    /// Returns the addresses of all nodes, this one included. When they change, the outbox is told that requests wait.
+    /// Returns the peer addresses of all nodes, this one included. A change calls [`Outbox::notify_requests`].
     pub(crate) fn addresses(&self) -> NodeAddresses {
         Arc::clone(&self.state.lock().addresses)
     }
 
-    /// Whether the cluster has removed this node, which should stop. A node that was away then learns that from another node's list.
+    /// Whether the cluster has removed this node, which should then stop. A node that was down at that time learns it
+    /// from a peer's list of nodes.
     pub(crate) fn is_removed(&self, local: &LocalNode) -> bool {
         let is_this =
             |node: &NodeEntry| node.is_removed() && node.removed_directory == local.identity.directory_id.as_bytes();

@@ -1,4 +1,4 @@
-//! Loss.
+//! Tells the replicas and the budgets of this node that a peer is lost.
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;

@@ -42,7 +42,8 @@ impl NewestProcesses {
         self.0.read().get(&node_id).map(|processes| processes[0])
     }
 
-    /// Whether one of them has made a broker's registration. A process of release 0.5 may have.
+    /// Whether one of a node's two newest processes has made this registration. A process of release 0.5 names no
+    /// incarnation, and may have.
     fn has_registrant(&self, broker: &Broker) -> bool {
         let nodes = self.0.read();
         let Some(processes) = nodes.get(&broker.node_id) else { return false };
@@ -53,26 +54,27 @@ impl NewestProcesses {
 /// What a node accepts from a process that has the id of a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum PeerAccess {
-    /// Everything, because this node has reached that process.
+    /// Every message, because this node has connected to that process.
     Full,
-    /// Only [`Node::receive_one_way`] and requests for the list of nodes, until this node has reached that process.
+    /// Only [`Node::receive_one_way`](crate::Node::receive_one_way) and requests for the list of nodes, until this node
+    /// has connected to that process.
     OneWay,
     /// Nothing, because another process of that node is connected.
     Duplicate,
 }
 
 impl PeerProcesses {
-    /// Notes that a process has accepted a connection of this node.
+    /// Notes that a peer's process has accepted an outgoing connection from this node.
     pub(crate) fn note_reached(&self, node_id: i32, incarnation: u64) {
         self.reached.add(node_id, incarnation);
     }
 
-    /// Notes that this node has accepted a connection of a process.
+    /// Notes that this node has accepted an incoming connection from a peer's process.
     pub(crate) fn note_accepted(&self, node_id: i32, incarnation: u64) {
         self.callers.add(node_id, incarnation);
     }
 
-    /// Returns what this node accepts from a process now.
+    /// Returns which messages this node accepts from the process `incarnation` of a peer.
     pub(crate) fn access(&self, local: &LocalNode, node_id: i32, incarnation: u64) -> PeerAccess {
         if self.reached.newest(node_id) == Some(incarnation) {
             PeerAccess::Full
@@ -84,8 +86,8 @@ impl PeerProcesses {
     }
 
     /// Whether clients may be sent to the addresses with which a broker has registered. In a copy of a cluster, they
-    /// are those of the original until the broker registers again. A node of the original may accept a connection of the
-    /// copy, but opens none to it.
+    /// are those of the original until the broker registers again. A node of the original may accept a connection of
+    /// the copy, but opens none to it.
     pub(crate) fn has_current_addresses(&self, local: &LocalNode, broker: &Broker) -> bool {
         let node_id = broker.node_id;
         let PeerProcesses { reached, callers } = self;

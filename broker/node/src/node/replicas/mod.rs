@@ -1,6 +1,13 @@
 //! The replicas that run on this node, and the delivery of Raft messages to them.
 //!
-//! Only two things change which replicas there are: a new image (`reconcile.rs`), and a finished segment transfer (`install.rs`).
+//! Every request and every Raft message looks up its replica, so the lookup must not wait while replicas are created or
+//! deleted. Each kind of machine therefore has a table with a read lock of its own, which is held only for the lookup.
+//! The first leader of a new partition can be faster than the image, so a few messages without entries are kept for
+//! replicas that do not exist yet.
+//!
+//! Only `hosting` changes the tables: for a new image, and after a segment transfer.
+//!
+//! Invariant: each replica is stored under its own partition.
 
 mod table;
 

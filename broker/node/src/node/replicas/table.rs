@@ -1,4 +1,5 @@
-//! Values by partition. Each message and each batch looks one up, so the number of a partition is its place in its topic's row.
+//! A map from partitions to values. Each message and each batch looks one up, so each topic has a row that is indexed
+//! by the partition number.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -1,4 +1,11 @@
-//! What one node knows about the disk that a prefix uses, and how much it may admit without asking the others.
+//! The disk space that a prefix uses, as one node knows it, and how much that node may admit without asking the others.
+//!
+//! Measuring a prefix takes a request to every node, which is too slow for each Produce. So each measurement gives this
+//! node a *credit*, a small share of what is still free. A batch within the credit is admitted at once. Any other batch
+//! reserves its bytes and waits for the next measurement, which counts all reservations.
+//!
+//! Invariant: the bytes that are reserved now are a part of all that were ever reserved, and there is no credit before
+//! the first measurement.
 
 use std::sync::Arc;
 
@@ -8,7 +15,8 @@ use parking_lot::Mutex;
 
 use crate::limits::{DISK_CREDIT_PERCENT, FULL_PREFIX_BYTES, FULL_PREFIX_MS, TOMBSTONE_PERCENT};
 
-/// The account of one limit. Another value of the limit gets a new account. All bytes are those of all replicas.
+/// One node's view of a prefix's disk limit: what is used, and what the node may still admit. A changed limit gets a
+/// new account. All byte counts include every replica.
 pub struct DiskAccount {
     limit_bytes: u64,
     balance: Mutex<Balance>,
@@ -16,14 +24,14 @@ pub struct DiskAccount {
 
 #[derive(Default)]
 struct Balance {
-    /// All that was ever reserved.
+    /// The sum of all reservations that were ever made.
     total_bytes: u64,
     /// How far `total_bytes` may grow without a measurement.
     credit_end: u64,
     /// The sum of the reservations that still exist.
     reserved_bytes: u64,
     last: Option<MeasuredUse>,
-    /// The least that was stored at any measurement.
+    /// The smallest `stored_bytes` of any measurement.
     least_bytes: Option<u64>,
     /// Until when the prefix counts as full.
     full_until: Option<Monotonic>,
@@ -36,13 +44,14 @@ struct Balance {
 pub struct MeasuredUse {
     /// The bytes in the logs.
     pub stored_bytes: u64,
-    /// The bytes on their way there. Some may have arrived.
+    /// The bytes that were admitted and may not be in the logs yet. Some may also count in `stored_bytes`.
     pub reserved_bytes: u64,
     /// When the measurement began.
     pub at: Monotonic,
 }
 
-/// Bytes that measurements count until it is dropped, which also happens when a request is cancelled.
+/// Bytes that are admitted for a prefix and not yet written. Measurements count them until the reservation is dropped,
+/// which also happens when its request is cancelled.
 pub struct DiskReservation {
     account: Arc<DiskAccount>,
     bytes: u64,
@@ -69,7 +78,8 @@ impl DiskAccount {
         self.balance.lock().last
     }
 
-    /// Returns the limit for tombstones. They also have space if the limit was set below what was in use.
+    /// Returns the number of bytes up to which the prefix still accepts tombstones. It is above the use of a prefix
+    /// whose limit was set below that use.
     pub fn tombstone_limit_bytes(&self) -> u64 {
         let base = self.balance.lock().least_bytes.map_or(self.limit_bytes, |least| least.max(self.limit_bytes));
         base + base / 100 * TOMBSTONE_PERCENT
@@ -92,7 +102,8 @@ impl DiskAccount {
         self.balance.lock().reserved_bytes
     }
 
-    /// Renews the credit. It counts from the total at the start of the measurement, which may have missed all later bytes.
+    /// Renews the credit. It counts from the total at the start of the measurement, which may have missed all later
+    /// bytes.
     pub(super) fn record(&self, used: MeasuredUse, total_at_start: u64, nodes: u64) {
         let free_bytes = self.limit_bytes.saturating_sub(used.stored_bytes + used.reserved_bytes);
         let credit_bytes = free_bytes.min(self.limit_bytes / 100 * DISK_CREDIT_PERCENT) / nodes;

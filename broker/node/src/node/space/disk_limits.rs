@@ -1,7 +1,10 @@
 //! Measures the disk that prefixes with a limit use.
 //!
-//! A partition counts as its largest replica, times the number of its replicas. So neither a follower that lags, nor a node that
-//! is down, nor a move makes space or takes any.
+//! A partition counts as its largest replica, times the number of its replicas. So neither a follower that lags, nor a
+//! node that is down, nor a move makes space or takes any.
+//!
+//! Invariant: a measurement may count bytes twice while they move from a reservation into a log, but it never misses
+//! them.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -32,11 +35,11 @@ pub(crate) struct DiskAccounts {
     wants_erasure: AtomicBool,
 }
 
-/// A measurement that has begun.
+/// A running measurement of the disk space that prefixes with a limit use.
 pub struct DiskMeasurement {
-    /// What all measured prefixes begin with.
+    /// The common beginning of all measured prefixes; empty if the first prefix does not contain the others.
     prefix: String,
-    /// Each limit, and the total of its account at the start.
+    /// Each disk limit, with the bytes that its account had reserved in total when the measurement began.
     totals: Vec<(DiskLimit, u64)>,
     at: Monotonic,
     /// The answers of the other nodes.
@@ -44,7 +47,7 @@ pub struct DiskMeasurement {
 }
 
 impl DiskAccounts {
-    /// Returns the account of a limit.
+    /// Returns the account that tracks a prefix's use of this disk limit, and creates it if there is none.
     pub(crate) fn account(&self, limit: &DiskLimit) -> Arc<DiskAccount> {
         if let Some(account) = self.accounts.read().get(limit) {
             return Arc::clone(account);
@@ -53,7 +56,8 @@ impl DiskAccounts {
         Arc::clone(accounts.entry(limit.clone()).or_insert_with(|| Arc::new(DiskAccount::new(limit.bytes))))
     }
 
-    /// Asks the other nodes what they use of these limits.
+    /// Begins to measure the prefixes of these disk limits, by asking the other live nodes how much space their
+    /// replicas use.
     pub(crate) fn begin_measurement(
         &self,
         local: &LocalNode,
@@ -79,7 +83,8 @@ impl DiskAccounts {
         DiskMeasurement { prefix, totals, at: now, replies }
     }
 
-    /// Updates the accounts with the answers that have come. Returns the use of each limit.
+    /// Finishes a measurement with the answers that have arrived, and updates the accounts. Returns the use of each
+    /// disk limit, in the order in which they were given.
     pub(crate) fn finish_measurement(
         &self,
         local: &LocalNode,
@@ -121,12 +126,13 @@ impl DiskAccounts {
         });
     }
 
-    /// Whether a prefix of a topic is at its limit. Its owner is then waiting for whatever frees space.
+    /// Whether a topic belongs to a prefix that has reached its disk limit, so that its producers wait for free space.
     pub(crate) fn is_at_limit(&self, config: &TopicConfig) -> bool {
         config.disk_limits.iter().any(|limit| self.account(limit).is_full())
     }
 
-    /// Whether a prefix of a topic is near its limit, or at it. Retention and trims then free parts of segments, too.
+    /// Whether a topic belongs to a prefix that is near its disk limit, or at it. Retention and trims then free parts
+    /// of segments, too.
     pub(crate) fn is_near_limit(&self, config: &TopicConfig) -> bool {
         config.disk_limits.iter().any(|limit| self.account(limit).is_nearly_full())
     }
@@ -136,12 +142,13 @@ impl DiskAccounts {
         self.wants_erasure.store(true, Ordering::Relaxed);
     }
 
-    /// Returns whether a prefix near its disk limit has asked for [`Node::erase_trimmed`] since the last call.
+    /// Returns whether a prefix near its disk limit has asked for its trimmed records to be erased since the last call.
     pub(crate) fn take_erasure_request(&self) -> bool {
         self.wants_erasure.swap(false, Ordering::Relaxed)
     }
 
-    /// Returns what the topics with a prefix use here. The empty prefix stands for all topics with a limit.
+    /// Returns the disk space that the topics with a prefix use on this node. The empty prefix stands for all topics
+    /// with a limit.
     pub(crate) fn local_disk_use(&self, local: &LocalNode, prefix: &str) -> DiskUse {
         let mut used = DiskUse::default();
         // Reservations come before logs: bytes that move meanwhile then count twice, instead of not at all.

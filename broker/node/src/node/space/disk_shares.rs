@@ -1,12 +1,14 @@
 //! Admits records only as far as the disks have space for them.
 //!
-//! A disk shows records only once they are written, and leaders on several nodes fill it at the same time. So each node offers every
-//! leader, itself included, a share of its free space. A leader counts the bytes that it admits, and stops when a share is used up.
-//! Each tick renews the share of its own disk, and each heartbeat that of the sender's. Heartbeats also say how many bytes are still on
-//! their way, so that no space is offered twice.
+//! A disk shows records only once they are written, and leaders on several nodes fill it at the same time. So each node
+//! offers every leader, itself included, a share of its free space. A leader counts the bytes that it admits, and stops
+//! when a share is used up. Each tick renews the share of its own disk, and each heartbeat that of the sender's.
+//! Heartbeats also say how many bytes are still on their way, so that no space is offered twice.
 //!
 //! Many threads write records at once, as leaders and as followers. Each counts its bytes before it looks at the free
 //! space, so that together they never take the reserve that the journal and the controller's log depend on.
+//!
+//! Invariant: the limit that a Produce reads without the lock is never above the share of any peer.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,15 +22,17 @@ use crate::node::local::LocalNode;
 use crate::node::space::full_disks::{self, follower_reserve, free_bytes_for_followers};
 use crate::peer::frame::Heartbeat;
 
-/// The admitted bytes of a node, and the values of that count at which it has to stop.
+/// Admits records within the shares of free space that the disks of the cluster offer. It counts all admitted bytes,
+/// and keeps the values of that count at which each share ends.
 pub(crate) struct DiskShares {
     admitted_bytes: AtomicU64,
-    /// Where its own disk reaches the floor. One batch may cross it, so that the node reports a full disk.
+    /// The value of `admitted_bytes` at which this node's disk reaches its floor of free space. One batch may cross it,
+    /// so that the node reports a full disk.
     floor_at: AtomicU64,
-    /// Where the share of its own disk ends.
+    /// The value of `admitted_bytes` at which the share of this node's own disk is used up.
     own_end: AtomicU64,
     peers: Mutex<BTreeMap<i32, PeerShare>>,
-    /// Where the first share of another node ends, so that a Produce need not take the lock.
+    /// The lowest `end` of any peer's share, so that a Produce need not take the lock.
     first_peer_end: AtomicU64,
     /// The bytes of all [`PendingWrite`]s.
     writing_bytes: AtomicU64,
@@ -46,11 +50,11 @@ impl Drop for PendingWrite<'_> {
     }
 }
 
-/// What follows from the last heartbeat of another node.
+/// The share of a peer's disk that its last heartbeat offered to this node.
 struct PeerShare {
-    /// Where the share of its disk ends.
+    /// The value of `admitted_bytes` at which the share of the peer's disk is used up.
     end: u64,
-    /// The bytes that it has for the disk of this node.
+    /// The bytes that the peer has admitted and still has to send to this node.
     incoming_bytes: u64,
 }
 
@@ -73,7 +77,7 @@ impl DiskShares {
         self.set_peer(node_id, None);
     }
 
-    /// Forgets the nodes that were removed. The next heartbeat updates the first end.
+    /// Forgets the shares of all nodes but `others`. The next heartbeat updates `first_peer_end`.
     pub(crate) fn retain_peers(&self, others: &[i32]) {
         self.peers.lock().retain(|node_id, _| others.contains(node_id));
     }
@@ -126,7 +130,8 @@ impl DiskShares {
             return Some(usable.saturating_sub(follower_reserve(&space)));
         }
 
-        // Leaders may still use their last shares while the next ones are on their way, so these have only half of the space.
+        // Leaders may still use their last shares while the next ones are on their way, so these have only half of the
+        // space.
         let above_floor = usable.saturating_sub(space.floor).saturating_sub(space.journal_file) / 2;
         let below_floor = usable.min(space.floor).saturating_sub(follower_reserve(&space));
         Some((above_floor + below_floor) / leaders)
@@ -162,7 +167,7 @@ impl DiskShares {
         assert_eq!(self.writing_bytes.load(Ordering::Acquire), 0, "a write is pending after its call has returned");
     }
 
-    /// Sets what another node has said, or forgets that node.
+    /// Sets the share of a peer's disk, or removes it if `share` is `None`.
     fn set_peer(&self, node_id: i32, share: Option<PeerShare>) {
         let mut peers = self.peers.lock();
         match share {
@@ -178,7 +183,7 @@ impl DiskShares {
         self.peers.lock().values().fold(0, |sum, peer| sum.saturating_add(peer.incoming_bytes))
     }
 
-    /// Returns the other nodes whose shares end below this count.
+    /// Returns the peers whose shares would be exceeded once `count` bytes are admitted.
     fn peers_ending_below(&self, count: u64) -> Vec<i32> {
         if count <= self.first_peer_end.load(Ordering::Acquire) {
             return Vec::new();

@@ -1,8 +1,8 @@
 //! What follows from full disks in a cluster. Heartbeats say how much space each node has.
 //!
-//! A node below its floor takes no records as a leader, so others lead in its place. Its followers continue until their reserve
-//! is used up, and then go offline. Leaders stop taking records before that costs a partition its majority: without a leader, nothing
-//! could be read, trimmed or moved.
+//! A node below its floor takes no records as a leader, so others lead in its place. Its followers continue until their
+//! reserve is used up, and then go offline. Leaders stop taking records before that costs a partition its majority:
+//! without a leader, nothing could be read, trimmed or moved.
 
 use highwater_storage::store::{SpaceReport, Store};
 
@@ -17,8 +17,8 @@ pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
     (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
 }
 
-/// Returns the free bytes that count for followers. Under a small floor, the journal's need for its next file would otherwise take
-/// them offline at once, with entries that their leaders have already admitted.
+/// Returns the free bytes that count for followers. Under a small floor, the journal's need for its next file would
+/// otherwise take them offline at once, with entries that their leaders have already admitted.
 pub(crate) fn free_bytes_for_followers(space: &SpaceReport) -> u64 {
     if space.is_journal_full() {
         return 0;
@@ -38,7 +38,8 @@ pub(crate) fn disk_space(store: &Store) -> DiskSpace {
     }
 }
 
-/// Whether a segment transfer may write this number of bytes. It stops before it takes the space of the followers that are in sync.
+/// Whether a segment transfer may write this number of bytes. It stops before it takes the space of the followers that
+/// are in sync.
 pub(crate) fn has_space_for_copy(store: &Store, bytes: u64) -> bool {
     let space = store.check_space();
     space.usable().saturating_sub(bytes) >= 2 * follower_reserve(&space)
@@ -58,7 +59,8 @@ pub(crate) fn is_short_of_space(store: &Store) -> bool {
     missing_spare_bytes(store) > 0
 }
 
-/// Whether retention should run without waiting for its interval. A full follower depends on its leader for that.
+/// Whether retention should run before its interval has passed, because this node or a peer is short of disk space. A
+/// full follower depends on its leader to move the log start.
 pub(crate) fn is_retention_urgent(local: &LocalNode) -> bool {
     is_short_of_space(&local.store) || local.context.peers.nodes().into_iter().any(|node_id| is_full(local, node_id))
 }
@@ -71,7 +73,7 @@ pub(crate) fn why_no_space(local: &LocalNode, key: &ReplicaKey) -> Option<String
     why_no_majority(local, key, local.context.heartbeats.exhausted_nodes()?)
 }
 
-/// Returns why a partition has no majority without these nodes, whose disks are full, if it has none.
+/// Returns an error message if a partition has no majority without the nodes in `full`, whose disks are full.
 pub(super) fn why_no_majority(local: &LocalNode, key: &ReplicaKey, mut full: Vec<i32>) -> Option<String> {
     if full.is_empty() {
         return None;

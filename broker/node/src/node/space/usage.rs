@@ -13,7 +13,8 @@ use crate::node::local::LocalNode;
 use crate::peer::messages::{NodeUsage, PeerRequest, PeerResponse, ReplicaUsage, StoppedReplica};
 use crate::replica::replies::Reply;
 
-/// Asks all brokers that are alive. Each lists all its replicas, or only those of partitions that are moving.
+/// Asks each live broker for its disk usage. The answers list all replicas if `of_all_replicas`, otherwise only those
+/// of moving partitions.
 pub(crate) fn request_usage(
     local: &LocalNode,
     of_all_replicas: bool,
@@ -84,7 +85,7 @@ fn stopped_replicas(context: &NodeContext) -> Vec<StoppedReplica> {
 }
 
 impl NodeUsage {
-    /// Returns the size of each replica that it lists.
+    /// Returns the partition and the size in bytes of each replica in this node's answer.
     pub fn sizes(&self) -> impl Iterator<Item = ((Uuid, i32), u64)> {
         self.replicas.iter().map(|replica| {
             let topic_id = Uuid::from_slice(&replica.topic_id).unwrap_or_default();
@@ -92,7 +93,7 @@ impl NodeUsage {
         })
     }
 
-    /// Joins the answers of nodes.
+    /// Combines the disk usage of several nodes, by node id, into the input for planning moves.
     pub fn joined(answers: &BTreeMap<i32, Self>) -> Usage {
         let mut usage = Usage::default();
         for (node_id, answer) in answers {
