@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::base::outbox::Outbox;
-use crate::peer::frame::{LeaderAnnouncement, Leadership, PeerMessage};
+use crate::peer::frame::{AnnouncedLeadership, LeaderAnnouncement, PeerMessage};
 use crate::peer::queue::PeerQueues;
 
 /// What has been announced to each node. Its owner's lock keeps the frames in the order of their numbers.
@@ -17,7 +17,7 @@ pub(super) struct Announcements(BTreeMap<i32, Receiver>);
 struct Receiver {
     /// The number of the last frame.
     sequence: u64,
-    unsent: Vec<Leadership>,
+    unsent: Vec<AnnouncedLeadership>,
 }
 
 /// A new peer seems to have missed a frame, so it asks for what was announced before it was known.
@@ -25,7 +25,13 @@ const FIRST_SEQUENCE: u64 = 1;
 
 impl Announcements {
     /// Announces a change to all nodes, and to those of `replicas` at once.
-    pub(super) fn add(&mut self, change: &Leadership, replicas: &[i32], peers: &PeerQueues, outbox: &mut dyn Outbox) {
+    pub(super) fn add(
+        &mut self,
+        change: &AnnouncedLeadership,
+        replicas: &[i32],
+        peers: &PeerQueues,
+        outbox: &mut dyn Outbox,
+    ) {
         for node_id in peers.nodes() {
             self.0.entry(node_id).or_insert(Receiver { sequence: FIRST_SEQUENCE, unsent: Vec::new() });
         }
@@ -49,7 +55,7 @@ impl Announcements {
     pub(super) fn send_all(
         &mut self,
         to: i32,
-        leaderships: Vec<Leadership>,
+        leaderships: Vec<AnnouncedLeadership>,
         peers: &PeerQueues,
         outbox: &mut dyn Outbox,
     ) {

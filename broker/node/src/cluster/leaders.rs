@@ -14,7 +14,7 @@ use crate::base::ids::ReplicaKey;
 use crate::base::outbox::Outbox;
 use crate::cluster::announcements::Announcements;
 use crate::cluster::events::GatheredReplicas;
-use crate::peer::frame::{LeaderAnnouncement, Leadership};
+use crate::peer::frame::{AnnouncedLeadership, LeaderAnnouncement};
 use crate::peer::queue::PeerQueues;
 
 /// The leader of a partition.
@@ -80,7 +80,7 @@ impl Leaders {
         let mut behind = table.out_of_sync.get(&key.partition_id()).cloned().unwrap_or_default();
         behind.retain(|node_id| *node_id != self.node_id);
         table.record_out_of_sync(key.partition_id(), leader, &behind);
-        let change = Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
+        let change = AnnouncedLeadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
         table.announcements.add(&change, replicas, peers, outbox);
     }
 
@@ -97,7 +97,7 @@ impl Leaders {
         let partition_id = key.partition_id();
         table.resigned.insert(partition_id, epoch);
         table.remove_leader(partition_id, Leader { node_id: self.node_id, epoch });
-        let change = Leadership { has_ended: true, ..leadership(partition_id, epoch) };
+        let change = AnnouncedLeadership { has_ended: true, ..leadership(partition_id, epoch) };
         table.announcements.add(&change, replicas, peers, outbox);
     }
 
@@ -118,7 +118,7 @@ impl Leaders {
     ) {
         let mut table = self.table.write();
         table.record_out_of_sync(key.partition_id(), Leader { node_id: self.node_id, epoch }, &behind);
-        let change = Leadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
+        let change = AnnouncedLeadership { out_of_sync: behind, ..leadership(key.partition_id(), epoch) };
         table.announcements.add(&change, &[], peers, outbox);
     }
 
@@ -187,11 +187,11 @@ impl Leaders {
         for (partition_id, leader) in &table.leaders {
             if leader.node_id == self.node_id {
                 let out_of_sync = table.out_of_sync.get(partition_id).cloned().unwrap_or_default();
-                leaderships.push(Leadership { out_of_sync, ..leadership(*partition_id, leader.epoch) });
+                leaderships.push(AnnouncedLeadership { out_of_sync, ..leadership(*partition_id, leader.epoch) });
             }
         }
         for (partition_id, epoch) in &table.resigned {
-            leaderships.push(Leadership { has_ended: true, ..leadership(*partition_id, *epoch) });
+            leaderships.push(AnnouncedLeadership { has_ended: true, ..leadership(*partition_id, *epoch) });
         }
 
         // The lock is still held, so no announcement with a higher number overtakes this one.
@@ -235,8 +235,8 @@ impl LeaderTable {
     }
 }
 
-fn leadership((topic, partition): PartitionId, epoch: LeaderEpoch) -> Leadership {
-    Leadership {
+fn leadership((topic, partition): PartitionId, epoch: LeaderEpoch) -> AnnouncedLeadership {
+    AnnouncedLeadership {
         topic_id: topic.as_bytes().to_vec(),
         partition,
         epoch: epoch.0,
@@ -302,7 +302,7 @@ mod tests {
         let says = |announcement: u64, epoch: i32, behind: &[i32]| LeaderAnnouncement {
             sequence: announcement,
             is_complete: false,
-            leaderships: vec![Leadership {
+            leaderships: vec![AnnouncedLeadership {
                 out_of_sync: behind.to_vec(),
                 ..leadership(partition_id, LeaderEpoch(epoch))
             }],

@@ -269,12 +269,12 @@ pub struct LeaderAnnouncement {
     pub is_complete: bool,
     /// The partitions.
     #[prost(message, repeated, tag = "3")]
-    pub leaderships: Vec<Leadership>,
+    pub leaderships: Vec<AnnouncedLeadership>,
 }
 
 /// A partition and the term in which the sender leads it.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct Leadership {
+pub struct AnnouncedLeadership {
     /// The topic.
     #[prost(bytes = "vec", tag = "1")]
     pub topic_id: Vec<u8>,
