@@ -24,14 +24,14 @@ pub struct StateUse {
     pub bytes: usize,
     /// The size at which new clients have to wait, if nothing else changes.
     pub max_bytes: usize,
-    /// Who has to wait now.
+    /// How much memory is left for this kind of state, which decides whether new clients have to wait.
     pub room: MemoryRoom,
 }
 
 /// The memory that grows with the number of segments on a node, including those in the bucket.
 #[derive(Clone, Copy, Debug)]
 pub struct SegmentUse {
-    /// The estimate.
+    /// The estimated memory that the segments take.
     pub bytes: usize,
     /// The size from which the node's partitions roll by size only, if nothing else changes.
     pub max_bytes: usize,
@@ -161,7 +161,7 @@ impl StateMemory {
         }
 
         let short_node = match reserve(bytes) {
-            Ok(reserved) => match self.peer_without_room(bytes, gets_entry) {
+            Ok(reserved) => match self.peer_without_memory(bytes, gets_entry) {
                 Some(node_id) => node_id,
                 None => return Ok(reserved),
             },
@@ -191,7 +191,7 @@ impl StateMemory {
     }
 
     /// Returns one of these peers whose last report shows that a buffer of this size would not fit.
-    fn peer_without_room(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
+    fn peer_without_memory(&self, bytes: usize, counts: impl Fn(i32) -> bool) -> Option<i32> {
         let size = |number: u64| usize::try_from(number).unwrap_or(usize::MAX);
         for (node_id, report) in self.peers.read().iter() {
             let Some(free_bytes) = report.free_bytes else { continue };
@@ -299,7 +299,8 @@ impl StateAccount {
         self.bytes = bytes;
     }
 
-    /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out all others.
+    /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out
+    /// all others.
     pub(crate) fn room(&self, has_replica: impl Fn(i32) -> bool) -> MemoryRoom {
         let memory = self.memory.current();
         if self.bytes > memory.reserve_bytes() && !memory.has_room_for_snapshot(self.bytes) {

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
 use crate::peer::directories::DirectoryReport;
-use crate::peer::reports::{ClockReport, LinkReport, LinkTest, MemoryReport, NodeReport};
+use crate::peer::reports::{ClockReport, LinkProbe, LinkReport, MemoryReport, NodeReport};
 
 /// Size of the length field, which does not count itself.
 pub const LENGTH_BYTES: usize = 4;
@@ -24,7 +24,7 @@ pub const LENGTH_BYTES: usize = 4;
 /// An encoded frame in pieces, so that entries are not copied.
 #[derive(Clone, Debug)]
 pub struct Frame {
-    /// With the two lengths before it.
+    /// The encoded header, preceded by the lengths of the frame and of the header.
     header: Bytes,
     entries: Vec<Bytes>,
 }
@@ -86,7 +86,7 @@ pub enum PeerFrameError {
     Entry {
         /// The entry's index.
         index: u64,
-        /// What is wrong with it.
+        /// What is wrong with the entry.
         error: FrameError,
     },
 }
@@ -114,7 +114,7 @@ pub enum PeerMessage {
     /// The partitions that the sender leads.
     Leaders(LeaderAnnouncement),
     /// Shows whether large frames arrive. Only nodes that send a [`NodeReport`] know it.
-    LinkTest(LinkTest),
+    LinkProbe(LinkProbe),
 }
 
 /// The leader of an idle Raft group lets a follower hibernate. The follower has the whole log, which is committed.
@@ -187,9 +187,10 @@ pub struct Heartbeat {
     /// The sender wants a heartbeat at once.
     #[prost(bool, tag = "7")]
     pub asks_for_heartbeat: bool,
-    /// How much room the sender's disk has. Older releases ignore this and the next field, and need no feature level for that.
-    #[prost(enumeration = "DiskRoom", tag = "8")]
-    pub room: i32,
+    /// How much space the sender's disk has. Older releases ignore this and the next field, and need no feature level
+    /// for that.
+    #[prost(enumeration = "DiskSpace", tag = "8")]
+    pub disk_space: i32,
     /// The `follower.replication.throttled.rate` that the sender was started with.
     #[prost(uint64, optional, tag = "9")]
     pub follower_rate: Option<u64>,
@@ -205,7 +206,8 @@ pub struct Heartbeat {
     /// What the sender has got from the receiver, over the lane with the number 0.
     #[prost(message, optional, tag = "13")]
     pub link: Option<LinkReport>,
-    /// The same for the next lanes, up to the last one that was used. Release 0.3 sends none, and later ones at least one.
+    /// What the sender has received on each further lane for entries, up to the last one that was used. Release 0.3
+    /// sends none, and later ones at least one.
     #[prost(message, repeated, tag = "14")]
     pub other_links: Vec<LinkReport>,
     /// What delays the sender's responses. Older releases neither send nor read this.
@@ -217,7 +219,8 @@ pub struct Heartbeat {
     /// How much memory the sender has left for the state of its replicas.
     #[prost(message, optional, boxed, tag = "17")]
     pub memory: Option<Box<MemoryReport>>,
-    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this and all below.
+    /// The bytes of records that the receiver may add to the sender's disk. Release 0.4 neither sends nor reads this
+    /// and all below.
     #[prost(uint64, optional, tag = "40")]
     pub disk_share: Option<u64>,
     /// The bytes of entries that the sender has for the receiver, and that the receiver has not confirmed.
@@ -234,7 +237,8 @@ pub struct DelayReport {
     /// The sender's monotonic clock.
     #[prost(uint64, tag = "1")]
     pub(crate) clock_ms: u64,
-    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that clock.
+    /// The receiver's last `clock_ms`, plus the time since that arrived. It comes back one round trip behind that
+    /// clock.
     #[prost(uint64, optional, tag = "2")]
     pub(crate) echo_ms: Option<u64>,
     /// The longest time for which a replica of the sender has been waiting for a flush.
@@ -242,15 +246,15 @@ pub struct DelayReport {
     pub(crate) flush_wait_ms: u64,
 }
 
-/// How much room a node's disk has.
+/// How much space a node's disk has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, prost::Enumeration)]
 #[repr(i32)]
-pub enum DiskRoom {
+pub enum DiskSpace {
     /// The disk's free space is above its floor.
     Enough = 0,
     /// The disk's free space is below its floor: the node's leaders reject records.
     OnlyForFollowers = 1,
-    /// Its followers are about to go offline, or have done so.
+    /// The disk is too full even for followers: they are about to go offline, or have done so.
     Exhausted = 2,
 }
 
@@ -265,12 +269,12 @@ pub struct LeaderAnnouncement {
     pub is_complete: bool,
     /// The partitions.
     #[prost(message, repeated, tag = "3")]
-    pub leaderships: Vec<Leadership>,
+    pub leaderships: Vec<AnnouncedLeadership>,
 }
 
 /// A partition and the term in which the sender leads it.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct Leadership {
+pub struct AnnouncedLeadership {
     /// The topic.
     #[prost(bytes = "vec", tag = "1")]
     pub topic_id: Vec<u8>,
@@ -307,7 +311,7 @@ enum Body {
     #[prost(message, tag = "5")]
     TransferNeeded(TransferNeeded),
     #[prost(message, tag = "6")]
-    LinkTest(LinkTest),
+    LinkProbe(LinkProbe),
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -366,7 +370,7 @@ impl PeerMessage {
             Self::Hibernate(rest) => Body::Hibernate(rest.clone()),
             Self::TransferNeeded(behind) => Body::TransferNeeded(behind.clone()),
             Self::Heartbeat(heartbeat) => Body::Heartbeat(Heartbeat::clone(heartbeat)),
-            Self::LinkTest(test) => Body::LinkTest(test.clone()),
+            Self::LinkProbe(probe) => Body::LinkProbe(probe.clone()),
             Self::Leaders(leaders) => Body::Leaders(leaders.clone()),
         };
         Frame::new(body, &[])
@@ -384,7 +388,7 @@ impl PeerMessage {
             Body::Hibernate(rest) => Ok(Self::Hibernate(rest)),
             Body::TransferNeeded(behind) => Ok(Self::TransferNeeded(behind)),
             Body::Heartbeat(heartbeat) => Ok(Self::Heartbeat(Box::new(heartbeat))),
-            Body::LinkTest(test) => Ok(Self::LinkTest(test)),
+            Body::LinkProbe(probe) => Ok(Self::LinkProbe(probe)),
             Body::Leaders(leaders) => Ok(Self::Leaders(leaders)),
         }
     }

@@ -30,14 +30,14 @@ impl<M: Machine> Replica<M> {
         }
 
         // A truncation and a new term may need one flush after the other, and no response leaves in between.
-        let is_mute = inner.stalled.is_some() || inner.unpersisted.has_new_vote();
+        let is_mute = inner.durability.is_stalled() || inner.durability.unpersisted().has_new_vote();
         let waits = &mut inner.waits;
-        if is_mute || !inner.unpersisted.is_durable(waits.ready) {
+        if is_mute || !inner.durability.unpersisted().is_durable(waits.ready) {
             self.context().delays.note_flush_wait(waits.flush_ms, now);
             waits.flush_ms += RAFT_TICK_MS;
         } else {
             waits.flush_ms = 0;
-            waits.ready = inner.unpersisted.newest().unwrap_or(waits.ready);
+            waits.ready = inner.durability.unpersisted().newest().unwrap_or(waits.ready);
         }
     }
 
@@ -58,7 +58,7 @@ impl<M: Machine> Replica<M> {
         }
 
         // A request or a vote leaves only after the flush, so the wait for its response has not begun.
-        if !has_leader && !raft.is_leader() && !inner.unpersisted.is_empty() {
+        if !has_leader && !raft.is_leader() && !inner.durability.unpersisted().is_empty() {
             raft.skip_election_tick();
             inner.waits.response_ms = 0;
             return;
@@ -70,8 +70,8 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
-        // A leader's heartbeats keep their interval on a link of any length. But its write may block behind a long flush, and
-        // another leader would be no better while this disk takes as long.
+        // A leader's heartbeats keep their interval on a link of any length. But its write may block behind a long
+        // flush, and another leader would be no better while this disk takes as long.
         let own_delay = || Delay { round_trip_ms: 0, flush_wait_ms: self.context().delays.flush_wait_ms(now) };
         let patience_ms = if has_leader { own_delay().patience_ms() } else { self.patience_ms(inner) };
         inner.waits.response_ms += RAFT_TICK_MS;
@@ -88,7 +88,7 @@ impl<M: Machine> Replica<M> {
 
         // The partition takes no writes during a transfer, and an unfit successor is not worth that.
         if let Some(successor) = raft.successor().map(node_of) {
-            let is_fit = is_alive(successor) && !context.reports.is_set_aside(successor);
+            let is_fit = is_alive(successor) && !context.reports.is_demoted(successor);
             return if is_fit { context.delays.of(successor).patience_ms() } else { 0 };
         }
 

@@ -10,7 +10,7 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::replica::{Inner, Replica};
 
-/// For this long, and the time that a response takes, a new leader may not know yet what a follower has. Until then it
+/// For this long, plus the time that a response takes, a new leader may not know what a follower has. Until then it
 /// repeats what the previous leader announced.
 const UNKNOWN_MS: u64 = 1000;
 
@@ -33,7 +33,8 @@ struct CommitTime {
 
 /// How far a follower was, and when.
 struct Follower {
-    /// Kept until the follower reaches it, so that one that is always slightly behind still counts as caught up.
+    /// The commit that the follower has to reach next. It is kept until then, so that a follower which is always
+    /// slightly behind still counts as caught up.
     target: CommitTime,
     /// The commit index at the last check.
     last: CommitTime,
@@ -69,7 +70,8 @@ impl Followers {
             *follower = Follower::unknown(newest);
         }
 
-        // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing until now.
+        // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing
+        // until now.
         if follower.last.at.after_ms(UNKNOWN_MS) < now {
             follower.last.at = now;
         }
@@ -103,7 +105,7 @@ impl<M: Machine> Inner<M> {
         for (raft_id, progress) in raft.voters() {
             // A follower that has just caught up is announced only at the next tick.
             let has_everything = raft_id == raft.id() || progress.matched >= raft.committed();
-            count += usize::from(has_everything || self.followers.is_in_sync(node_of(raft_id)));
+            count += usize::from(has_everything || self.leadership.is_in_sync(node_of(raft_id)));
         }
         count
     }
@@ -118,7 +120,7 @@ impl<M: Machine> Replica<M> {
         let context = self.context();
         let raft = &inner.raft;
         let committed = raft.committed();
-        let followers = &mut inner.followers;
+        let followers = inner.leadership.followers_mut();
         if followers.term != raft.term() {
             let announced = context.leaders.out_of_sync(self.key().partition_id());
             *followers = Followers { term: raft.term(), since: now, followers: BTreeMap::new(), reported: announced };

@@ -1,7 +1,7 @@
 //! What a leader has sent to each follower, and what their responses change about that.
 //!
-//! Raft keeps track of where each follower's log ends. Entries are sent only while that is known. Otherwise the leader *asks*,
-//! with an empty append. It asks over the connection of the entries, so a rejection proves that they were lost.
+//! Raft keeps track of where each follower's log ends. Entries are sent only while that is known. Otherwise the leader
+//! *asks*, with an empty append. It asks over the connection of the entries, so a rejection proves that they were lost.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use raft::eraftpb::{Message, MessageType};
 
 use crate::base::ids::node_of;
 use crate::limits::{SILENT_FOLLOWER_TICKS, UNCONFIRMED_TICKS};
-use crate::peer::window::{Credit, Place, UnsentBytes};
+use crate::peer::window::{Credit, UnsentBytes, WindowWaiter};
 use crate::replica::bursts::shrink_if_empty;
 use crate::replica::commit_notices::reports_consumers;
 use crate::replica::{Inner, Replica};
@@ -24,7 +24,7 @@ pub(crate) struct Pipelines {
     pub(super) by_follower: BTreeMap<u64, Pipeline>,
     /// The commit index at the last tick.
     committed: u64,
-    /// For how long entries have waited for a commit, and none has come.
+    /// For how many ticks entries have waited without any being committed.
     pub(super) ticks_without_commit: u32,
 }
 
@@ -35,20 +35,20 @@ pub(super) struct Pipeline {
     pub(super) in_flight: VecDeque<(u64, Credit)>,
     /// The new entries that did not fit into the window, while the follower is in sync.
     pub(super) unsent: Option<UnsentBytes>,
-    pub(super) place: Option<Arc<Place>>,
-    /// Its next entries are being read from the disk.
+    pub(super) waiter: Option<Arc<WindowWaiter>>,
+    /// Whether the follower's next entries are being read from the disk.
     pub(super) is_reading: bool,
-    /// It gets no entries until it has confirmed or rejected all that it was sent.
+    /// Whether the follower gets no entries until it has confirmed or rejected all that it was sent.
     pub(super) is_paused: bool,
     pub(super) must_ask: bool,
-    /// It was asked since the last tick.
+    /// Whether the follower was sent an empty append since the last tick, to find where its log ends.
     pub(super) has_asked: bool,
-    /// The commit index that it can know from its appends.
+    /// The commit index that the follower can know from its appends.
     pub(super) sent_commit: u64,
     pub(super) has_consumers: bool,
-    /// It was sent all of the log at some time.
+    /// Whether the follower was sent the whole log at some time.
     pub(super) was_sent_all: bool,
-    /// It has responded to an append since it last responded to a heartbeat.
+    /// Whether the follower has responded to an append since it last responded to a heartbeat.
     has_responded: bool,
     silent_ticks: u32,
     unconfirmed_ticks: u32,
@@ -70,10 +70,10 @@ enum ResponseKind {
 }
 
 impl Pipeline {
-    /// Gives its room in the window to other partitions.
+    /// Returns this pipeline's capacity in the window to other partitions.
     fn release(&mut self) {
         self.in_flight.clear();
-        self.place = None;
+        self.waiter = None;
     }
 }
 
@@ -82,15 +82,15 @@ impl<M: Machine> Inner<M> {
     pub(super) fn update_pipelines(&mut self) {
         let raft = &mut self.raft;
         let leads = raft.is_leader() && self.offline.is_none();
-        if !leads || self.pipelines.term != raft.term() {
-            self.pipelines = Pipelines { term: raft.term(), ..Pipelines::default() };
+        if !leads || self.leadership.pipelines().term != raft.term() {
+            *self.leadership.pipelines_mut() = Pipelines { term: raft.term(), ..Pipelines::default() };
         }
         if !leads {
             return;
         }
 
         raft.leave_entries_to_pipelines();
-        let pipelines = &mut self.pipelines.by_follower;
+        let pipelines = &mut self.leadership.pipelines_mut().by_follower;
         for (follower, _) in raft.replicas().filter(|(id, _)| *id != raft.id()) {
             pipelines.entry(follower).or_insert_with(|| Pipeline { must_ask: true, ..Pipeline::default() });
         }
@@ -121,7 +121,7 @@ impl<M: Machine> Inner<M> {
     /// Updates a pipeline after Raft has handled a response.
     pub(super) fn record_response(&mut self, response: &FollowerResponse) {
         let base = self.raft.store().base().index.0;
-        let Some(pipeline) = self.pipelines.by_follower.get_mut(&response.follower) else { return };
+        let Some(pipeline) = self.leadership.pipelines_mut().by_follower.get_mut(&response.follower) else { return };
         let Some(progress) = self.raft.progress(response.follower) else { return };
         let is_probed = progress.state == ProgressState::Probe;
         pipeline.silent_ticks = 0;
@@ -167,7 +167,7 @@ impl<M: Machine> Replica<M> {
     /// Notices followers that are silent or confirm nothing.
     pub(super) fn tick_pipelines(&self, inner: &mut Inner<M>) {
         let committed = inner.raft.committed();
-        let pipelines = &mut inner.pipelines;
+        let pipelines = inner.leadership.pipelines_mut();
         let is_stalled = committed == pipelines.committed && committed < inner.folded.index.0;
         pipelines.ticks_without_commit = if is_stalled { pipelines.ticks_without_commit.saturating_add(1) } else { 0 };
         pipelines.committed = committed;

@@ -1,4 +1,10 @@
 //! The leader's work: decide requests, propose entries, and hold the replies until the entries are committed.
+//!
+//! The machine decides on its folded state, which includes uncommitted entries, so that requests need not wait for each
+//! other's commits. A decision may therefore rest on an entry that another leader will replace. So each reply and
+//! effect names the entry that it depends on, and is held until that entry is committed.
+//!
+//! Invariant: only the replies for `acks=0` and `acks=1` leave before their entry is committed (safety rule 8).
 
 use std::sync::Arc;
 
@@ -160,8 +166,8 @@ impl<M: Machine> Replica<M> {
         rolled.unwrap_or(false)
     }
 
-    /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a batch
-    /// may be written later.
+    /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a
+    /// batch may be written later.
     #[inline(never)]
     fn append_and_reply(
         &self,
@@ -204,7 +210,9 @@ impl<M: Machine> Replica<M> {
         for (until, effect) in outcome.effects.drain(..) {
             match until {
                 Until::Appended(_) => self.release_effect(effect, outbox),
-                Until::Committed(wait) | Until::Replicated(wait, _) => inner.effects.push_back((resolve(wait), effect)),
+                Until::Committed(wait) | Until::Replicated(wait, _) => {
+                    inner.leadership.hold_effect(resolve(wait), effect)
+                }
             }
         }
         for (token, until, reply) in outcome.replies.drain(..) {
@@ -262,7 +270,7 @@ impl<M: Machine> Replica<M> {
         if planted!(EffectsBeforeCommit) {
             committed = inner.folded.index;
         }
-        while let Some((entry, effect)) = inner.effects.pop_front_if(|(entry, _)| entry.index <= committed) {
+        while let Some((entry, effect)) = inner.leadership.pop_committed_effect(committed) {
             let store = inner.raft.store();
             if entry.index <= store.base().index || store.log.term_at(entry.index) == Some(entry.term) {
                 self.release_effect(effect, outbox);
@@ -323,8 +331,8 @@ impl<M: Machine> Replica<M> {
         is_due && self.roll(inner, outbox)
     }
 
-    /// Lets a batch that is too new for the active segment begin the next one, as in Kafka. The batch has been accepted,
-    /// so a rejected or repeated one rolls nothing.
+    /// Lets a batch that is too new for the active segment begin the next one, as in Kafka. The batch has been
+    /// accepted, so a rejected or repeated one rolls nothing.
     fn roll_if_too_new(&self, inner: &mut Inner<M>, batch: &[u8], outbox: &mut dyn Outbox) {
         let Some(active) = inner.raft.store().log.active_segment() else { return };
         // The append reports a batch that is not valid.
@@ -360,7 +368,7 @@ impl<M: Machine> Replica<M> {
         if !inner.is_newly_elected() {
             return;
         }
-        inner.elected_in = Some(inner.raft.term());
+        inner.leadership.begin(inner.raft.term());
         let mut outcome = std::mem::take(&mut inner.outcome);
         let (config, cluster) = inner.environment();
         let leading = inner.leading(clock, &config, &cluster);
@@ -378,7 +386,7 @@ impl<M: Machine> Inner<M> {
         }
         let raft = &self.raft;
         // A leader serves until its term ends. Asking Raft each time would mean a look into the log.
-        let mut serves = raft.is_leader() && (self.elected_in == Some(raft.term()) || raft.has_committed_in_term());
+        let mut serves = raft.is_leader() && (self.leadership.has_begun(raft.term()) || raft.has_committed_in_term());
         if planted!(ServesTooEarly) {
             serves = raft.is_leader();
         }
@@ -410,7 +418,7 @@ impl<M: Machine> Inner<M> {
 
     /// Whether this replica serves in a term that the machine does not know of yet.
     pub(crate) fn is_newly_elected(&self) -> bool {
-        self.why_not_serving().is_none() && self.elected_in != Some(self.raft.term())
+        self.why_not_serving().is_none() && !self.leadership.has_begun(self.raft.term())
     }
 
     /// What the machine sees besides its own state.

@@ -16,9 +16,8 @@ use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RANDOM_TICKS};
 use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
-use crate::replica::replies::Sender;
-use crate::replica::rivals::Rival;
 use crate::replica::slow_disk::is_keep_alive;
+use crate::replica::split_votes::Competitor;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
 
@@ -28,7 +27,7 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn receive(self: Arc<Self>, message: Message, held_by_all: Index, outbox: &mut dyn Outbox);
     /// The Raft status of this replica.
     fn raft_status(self: Arc<Self>) -> RaftStatus;
-    /// Whether it has acknowledged records that are not committed.
+    /// Whether this replica has acknowledged records that are not committed.
     fn has_records_at_risk(self: Arc<Self>) -> bool;
     /// Whether a write that has held up its last tick, message or transfer has not returned yet.
     fn is_still_blocked(&self) -> bool;
@@ -42,7 +41,7 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool;
     /// Transfers leadership to this replica if it has nearly caught up. Returns whether the transfer started.
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool;
-    /// Whether it does not lead, is transferring its leadership, or is blocked in a write.
+    /// Whether this replica rejects writes: it does not lead, is transferring its leadership, or is blocked in a write.
     fn rejects_writes(self: Arc<Self>) -> bool;
     /// Transfers leadership to the voter with the longest log on one of these nodes. Returns whether a transfer is
     /// still needed and possible.
@@ -61,7 +60,8 @@ impl<M: Machine> Replica<M> {
         });
     }
 
-    /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together would split the votes.
+    /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together
+    /// would split the votes.
     pub(crate) fn campaign_soon(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, _| {
             if inner.takes_input() && inner.raft.leader().is_none() {
@@ -89,7 +89,7 @@ impl<M: Machine> Replica<M> {
                 replica.avoid_leading_if_unfit(inner);
                 replica.tick_pipelines(inner);
                 replica.waiters().tick();
-                inner.waiting_producers.retain(Sender::is_awaited);
+                inner.leadership.forget_cancelled_producers();
                 replica.adjust_election_clock(inner, clock.now);
                 let next = inner.raft.successor();
                 inner.raft.tick();
@@ -158,17 +158,18 @@ impl<M: Machine> Replica<M> {
         }
         let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raft.term();
         let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
-        let rival = Rival::of(&message);
+        let competitor = Competitor::of(&message);
         let term = inner.raft.term();
         if let Err(error) = inner.raft.step(message) {
             tracing::debug!(replica = %self.key(), %error, "Raft rejected a message from a peer");
         }
-        // The first entry of the term follows soon. If it waited for a read, so would the elections of all other partitions.
+        // The first entry of the term follows soon. If it waited for a read, so would the elections of all other
+        // partitions.
         if inner.raft.term() > term {
             inner.raft.store().log.prefetch_end();
         }
-        if let Some(rival) = &rival {
-            self.meet_rival(inner, rival);
+        if let Some(competitor) = &competitor {
+            self.meet_competitor(inner, competitor);
         }
         if let Some(response) = &response {
             inner.record_response(response);
@@ -179,8 +180,8 @@ impl<M: Machine> Replica<M> {
         inner.randomize_election_timeout(self.context().election_seed);
     }
 
-    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries. Such a
-    /// replica still votes, and campaigns after all others. So does one whose node is set aside.
+    /// Steps down if entries cannot reach a majority from here: a transfer of the leadership would need those entries.
+    /// Such a replica still votes, and campaigns after all others. So does one whose node is demoted.
     fn avoid_leading_if_unfit(&self, inner: &mut Inner<M>) {
         let reports = &self.context().reports;
         if !reports.has_own_trouble() {
@@ -189,7 +190,7 @@ impl<M: Machine> Replica<M> {
 
         let voters: Vec<i32> = inner.raft.voters().map(|(raft_id, _)| node_of(raft_id)).collect();
         // Over slow links, acknowledged records still arrive. They would be lost with the leadership.
-        let is_urgent = inner.pipelines.ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
+        let is_urgent = inner.leadership.pipelines().ticks_without_commit > 0 && self.offsets_at_risk(inner).is_none();
         let mut is_cut_off = reports.needs_other_leader(&voters, is_urgent);
         if planted!(StalledLeaderStays) {
             is_cut_off = false;
@@ -197,7 +198,7 @@ impl<M: Machine> Replica<M> {
         if is_cut_off && inner.raft.is_leader() {
             inner.raft.step_down();
         }
-        if is_cut_off || reports.is_set_aside(node_of(self.raft_id())) {
+        if is_cut_off || reports.is_demoted(node_of(self.raft_id())) {
             inner.raft.set_election_timeout(2 * ELECTION_TICKS - 1);
         }
     }
@@ -374,8 +375,8 @@ impl<M: Machine> Inner<M> {
         })
     }
 
-    /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower has lost them. Raft
-    /// would send them again, and the next heartbeat would no longer show the loss.
+    /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower
+    /// has lost them. Raft would send them again, and the next heartbeat would no longer show the loss.
     fn takes_back_entries(&self, message: &Message) -> bool {
         let raft = &self.raft;
         let is_rejection = message.reject && message.get_msg_type() == MessageType::MsgAppendResponse;

@@ -1,5 +1,5 @@
-//! Sends entries to followers, as far as the windows to their nodes allow. Raft sends none by itself, because it knows only
-//! its own partition.
+//! Sends entries to followers, as far as the windows to their nodes allow. Raft sends none by itself, because it knows
+//! only its own partition.
 //!
 //! Entries that were just appended leave at once. All others are read from the log when their follower has its turn.
 
@@ -14,14 +14,14 @@ use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::limits::{READS_PER_STEP, UNCONFIRMED_TICKS};
 use crate::peer::frame::{PeerMessage, TransferNeeded};
-use crate::peer::window::{Credit, Place, Priority, UnsentBytes, WindowUser};
+use crate::peer::window::{Credit, Priority, UnsentBytes, WindowUser, WindowWaiter};
 use crate::replica::pipelines::Pipeline;
 use crate::replica::{Inner, Replica};
 
 impl<M: Machine> Replica<M> {
     /// Sends each follower what it may get now. `appended` are the last entries of the log, if they are at hand.
     pub(super) fn replicate(&self, inner: &mut Inner<M>, appended: &[Entry], outbox: &mut dyn Outbox) {
-        if !inner.raft.is_leader() && inner.pipelines.by_follower.is_empty() {
+        if !inner.raft.is_leader() && inner.leadership.pipelines().by_follower.is_empty() {
             return;
         }
         inner.update_pipelines();
@@ -93,7 +93,7 @@ impl<M: Machine> Replica<M> {
 
     /// Whether a follower lacks entries, and nothing but the window may hold them back.
     pub(super) fn wants_entries(&self, inner: &Inner<M>, follower: u64) -> bool {
-        if !inner.is_streaming(follower) || inner.pipelines.by_follower[&follower].is_reading {
+        if !inner.is_streaming(follower) || inner.leadership.pipelines().by_follower[&follower].is_reading {
             return false;
         }
         let readable = inner.raft.store().base().index.0 + 1..=inner.folded.index.0;
@@ -120,27 +120,27 @@ impl<M: Machine> Replica<M> {
         window.take(priority, bytes)
     }
 
-    /// Returns room for a follower's next entries. If there is none, the follower waits for its turn.
+    /// Returns capacity for a follower's next entries. If there is none, the follower waits for its turn.
     fn credit_for_read(&self, inner: &mut Inner<M>, follower: u64) -> Option<Credit> {
         if !self.wants_entries(inner, follower) {
             return None;
         }
         let priority = self.priority(inner, follower);
-        let place = &mut inner.pipeline(follower).place;
-        if place.as_ref().is_some_and(|place| place.is_waiting() && place.priority <= priority) {
+        let waiter = &mut inner.pipeline(follower).waiter;
+        if waiter.as_ref().is_some_and(|waiter| waiter.is_waiting() && waiter.priority <= priority) {
             return None;
         }
 
         let leader = Weak::<Self>::clone(&self.this);
-        let place = place.insert(Arc::new(Place { leader, follower, priority }));
-        self.context().peers.queue_to(node_of(follower))?.window.take_or_wait(place)
+        let waiter = waiter.insert(Arc::new(WindowWaiter { leader, follower, priority }));
+        self.context().peers.queue_to(node_of(follower))?.window.take_or_wait(waiter)
     }
 
     fn priority(&self, inner: &Inner<M>, follower: u64) -> Priority {
         let raft = &inner.raft;
         // Without another follower, a commit also waits for the old entries of this one.
         let is_awaited = inner.next_index(follower) > raft.committed()
-            || inner.pipelines.ticks_without_commit >= UNCONFIRMED_TICKS
+            || inner.leadership.pipelines().ticks_without_commit >= UNCONFIRMED_TICKS
             || raft.successor() == Some(follower);
 
         if self.is_new_replica(inner, follower) {
@@ -149,7 +149,7 @@ impl<M: Machine> Replica<M> {
             Priority::Internal
         } else if is_awaited {
             Priority::Commit
-        } else if inner.followers.is_in_sync(node_of(follower)) {
+        } else if inner.leadership.is_in_sync(node_of(follower)) {
             Priority::InSync
         } else {
             Priority::CatchUp
@@ -203,8 +203,8 @@ impl<M: Machine> Replica<M> {
         self.send(inner, [message], outbox);
     }
 
-    /// Tells a replica that lacks removed entries to request the segment files. A leader that does not serve yet may need
-    /// just this replica to commit its first entry.
+    /// Tells a replica that lacks removed entries to request the segment files. A leader that does not serve yet may
+    /// need just this replica to commit its first entry.
     fn announce_missing_entries(&self, inner: &Inner<M>, follower: u64, outbox: &mut dyn Outbox) {
         let topic_id = self.key().topic_id.as_bytes().to_vec();
         let partition = self.key().partition;
@@ -232,14 +232,14 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> WindowUser for Replica<M> {
-    fn take_turn(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox) {
-        // Its next step takes a new place in the line.
+    fn use_credit(self: Arc<Self>, follower: u64, credit: Credit, outbox: &mut dyn Outbox) {
+        // Its next step queues a new waiter.
         if self.is_blocked() {
             return;
         }
         self.locked_step(outbox, |replica, inner, outbox| {
             if replica.wants_entries(inner, follower) {
-                inner.pipeline(follower).place = None;
+                inner.pipeline(follower).waiter = None;
                 replica.read_and_send(inner, follower, credit, outbox);
             }
         });
@@ -248,7 +248,11 @@ impl<M: Machine> WindowUser for Replica<M> {
 
 impl<M: Machine> Inner<M> {
     pub(super) fn pipeline(&mut self, follower: u64) -> &mut Pipeline {
-        self.pipelines.by_follower.get_mut(&follower).expect("a leader has a pipeline for each follower")
+        self.leadership
+            .pipelines_mut()
+            .by_follower
+            .get_mut(&follower)
+            .expect("a leader has a pipeline for each follower")
     }
 
     /// The first entry that a follower was not sent.
@@ -258,7 +262,7 @@ impl<M: Machine> Inner<M> {
 
     /// Whether this replica leads, and expects a follower to take its next entries.
     pub(super) fn is_streaming(&self, follower: u64) -> bool {
-        self.pipelines.by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
+        self.leadership.pipelines().by_follower.get(&follower).is_some_and(|pipeline| !pipeline.is_paused)
             && self.raft.progress(follower).is_some_and(|progress| progress.state == ProgressState::Replicate)
     }
 
@@ -266,11 +270,11 @@ impl<M: Machine> Inner<M> {
     fn expects_entries(&self, follower: u64) -> bool {
         self.is_streaming(follower)
             && self.next_index(follower) <= self.folded.index.0
-            && self.followers.is_in_sync(node_of(follower))
+            && self.leadership.is_in_sync(node_of(follower))
     }
 
     fn follower_after(&self, raft_id: u64) -> Option<u64> {
-        let mut later = self.pipelines.by_follower.range((Bound::Excluded(raft_id), Bound::Unbounded));
+        let mut later = self.leadership.pipelines().by_follower.range((Bound::Excluded(raft_id), Bound::Unbounded));
         later.next().map(|(follower, _)| *follower)
     }
 }

@@ -24,7 +24,7 @@ use crate::node::Node;
 pub(super) enum JobError {
     #[error(transparent)]
     Bucket(#[from] BucketError),
-    /// An operator should know.
+    /// The job cannot continue, for a reason that an operator should see.
     #[error("{0}")]
     Stuck(String),
     /// The leader, the log or the owner has changed meanwhile. The next job starts from there.
@@ -71,7 +71,7 @@ impl Shared {
     }
 }
 
-/// The surroundings of a job.
+/// What a job of the bucket works with: the node, the bucket, the time, and a way to submit requests.
 #[derive(Clone)]
 pub(super) struct Job {
     pub(super) node: Arc<Node>,
@@ -98,11 +98,11 @@ impl Job {
     }
 
     pub(super) fn cluster_id(&self) -> Uuid {
-        self.node.identity.cluster_id
+        self.node.identity().cluster_id
     }
 
     pub(super) fn random(&self) -> u64 {
-        (self.node.random.lock())()
+        (self.node.local().random.lock())()
     }
 
     /// Runs `act` with an outbox, once all jobs have taken their step.
@@ -136,7 +136,7 @@ impl Job {
     /// Waits until a further large upload may run. All jobs are polled again after each step of one of them.
     pub(super) async fn upload_slot(&self) -> UploadSlot<'_> {
         let running = &self.shared.large_uploads;
-        let fitting = (self.node.options.memory_bytes / MEMORY_PER_LARGE_UPLOAD).max(1);
+        let fitting = (self.node.local().options.memory_bytes / MEMORY_PER_LARGE_UPLOAD).max(1);
         let most = LARGE_UPLOADS.max(self.node.parallelism()).min(fitting);
         std::future::poll_fn(|_| if running.get() < most { Poll::Ready(()) } else { Poll::Pending }).await;
         running.update(|count| count + 1);
@@ -153,7 +153,7 @@ impl Job {
     }
 }
 
-/// Returns how long to wait after so many failures in a row.
+/// Returns the back-off after `failures` failures in a row.
 pub(super) fn back_off_ms(failures: u32) -> u64 {
     let (shortest_ms, longest_ms) = BUCKET_RETRY_MS;
     let doublings = failures.saturating_sub(1).min(16);

@@ -1,7 +1,7 @@
 //! Looks for the objects of a replica's tiered files, and uploads those again that are gone (tiering rule 16).
 //!
-//! Replicas have the same bytes, so each of them can write the same object under the same key. That needs no entry in the log, and it
-//! also repairs the earlier backups that name the object.
+//! Replicas have the same bytes, so each of them can write the same object under the same key. That needs no entry in
+//! the log, and it also repairs the earlier backups that name the object.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::object_check::{Depth, is_intact};
 use super::owner::confirm_owner;
 use super::upload::upload_again;
 use crate::limits::{CHECKED_OBJECTS, FOLLOWER_UPLOAD_MS};
-use crate::node::local_copies::{Presence, Presences};
+use crate::node::bucket::local_copies::{Presence, Presences};
 use crate::replica::Replica;
 
 /// The next job for the files of one replica.
@@ -35,7 +35,7 @@ impl FileJob {
         let (topic_id, partition) = id;
         let replica = job.node.data(topic_id, partition)?;
         let manifest = replica.manifest()?;
-        let log_start = job.node.leaders_log_start(id).unwrap_or(manifest.log_start);
+        let log_start = job.node.local_copies().leaders_log_start(id).unwrap_or(manifest.log_start);
         let rows = manifest.rows_from(log_start.max(replica.reader().first_offset()));
         let intrusions = job.node.image().bucket.intrusions();
 
@@ -87,7 +87,8 @@ impl FileJob {
     }
 
     async fn upload_one(&self, job: &Job) -> Result<(), JobError> {
-        // The leader begins with the oldest, whose files go first. Followers choose by chance, and so rarely repeat an upload.
+        // The leader begins with the oldest, whose files go first. Followers choose by chance, and so rarely repeat an
+        // upload.
         let position = if self.replica.serving().is_some() { 0 } else { job.random() as usize % self.missing.len() };
         let (row, failed_before) = &self.missing[position];
         let done = self.repair(job, row).await;

@@ -1,4 +1,5 @@
-//! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is committed.
+//! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is
+//! committed.
 
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
@@ -17,11 +18,12 @@ use super::led::LeadingReplica;
 use super::plan::RestorePlan;
 use crate::base::bucket::BucketError;
 use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
-use crate::node::effects::coordinator_partition;
+use crate::node::coordination::effects::coordinator_partition;
 use crate::peer::backups::TaskRequest;
 use crate::peer::groups::GroupsRequest;
 
-/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new ones.
+/// When the restore of a topic pins its backup again. Such a pin is deleted like garbage, so a long restore needs new
+/// ones.
 #[derive(Default)]
 pub(super) struct Pinning {
     due: Monotonic,
@@ -75,7 +77,8 @@ async fn resume_queue(job: &Job, group: SavedGroup) -> Result<(), JobError> {
     answer.await.map(drop).ok_or(JobError::Interrupted)
 }
 
-/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
+/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the
+/// other.
 async fn add_rows(
     job: &Job,
     leader: &LeadingReplica,
@@ -160,12 +163,12 @@ async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> R
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
-    check_room(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
+    check_free_space(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
     leader.submit(job, batches.into_iter().map(TieringRequest::Copy).collect()).await.map(drop)
 }
 
 /// Stops the restore while any replica's disk is near its floor. That of a follower may be the smallest.
-async fn check_room(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
+async fn check_free_space(job: &Job, leader: &LeadingReplica, bytes: u64) -> Result<(), JobError> {
     let image = job.node.image();
     let partition = image.partition(leader.folder.topic_id, leader.folder.partition).ok_or(JobError::Interrupted)?;
     for node_id in partition.nodes().filter(|node_id| job.node.is_alive(*node_id)) {

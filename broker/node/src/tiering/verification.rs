@@ -1,6 +1,7 @@
 //! Compares the bucket with the rows and the pieces that a leader believes it has.
 //!
-//! A bad piece or manifest is made again. For a row, this only finds out: the replicas that have its file upload it again.
+//! A bad piece or manifest is made again. For a row, this only finds out: the replicas that have its file upload it
+//! again.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,12 +14,12 @@ use super::job::{Job, JobError, back_off_ms};
 use super::led::LeadingReplica;
 use super::object_check::{Depth, is_intact};
 use crate::limits::LOSS_CHECK_MS;
-use crate::node::local_copies::Presence;
+use crate::node::bucket::local_copies::Presence;
 
 /// The rows whose objects are gone or damaged, as of the last verification.
 #[derive(Default)]
 pub(super) struct Losses {
-    /// By first offset.
+    /// The lost rows, by first offset.
     rows: BTreeMap<i64, (Row, Loss)>,
     /// The verifications in a row that have found any.
     repeats: u32,
