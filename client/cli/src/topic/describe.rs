@@ -7,7 +7,6 @@ use highwater_common::position::Position;
 use highwater_common::remote::Remote;
 use highwater_common::wording;
 use serde::Serialize;
-use serde_json::Value;
 
 use super::list::replicas;
 use super::offsets::{PartitionOffsets, ends};
@@ -66,7 +65,7 @@ struct DescribedPartition<'a> {
     end_offset: Option<i64>,
     /// Only a partition that uses the bucket has this field.
     #[serde(skip_serializing_if = "Option::is_none")]
-    remote: Option<Value>,
+    remote: Option<remote::RemoteObject>,
 }
 
 /// Runs `topic describe`.
@@ -139,7 +138,7 @@ impl TopicDescription {
             partition: partition.into(),
             log_start_offset: ends.log_start,
             end_offset: ends.end,
-            remote: self.remote.partitions.get(&(self.topic.name.clone(), partition.index)).map(remote::json),
+            remote: self.remote.partitions.get(&(self.topic.name.clone(), partition.index)).map(Into::into),
         });
         TopicObject {
             topic: &self.topic.name,

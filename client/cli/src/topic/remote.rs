@@ -1,25 +1,40 @@
 //! What the commands for topics say about the bucket.
 
 use highwater_client::admin::{Admin, RemotePartition};
-use highwater_common::json::status;
+use highwater_common::json::status::RemoteStatus;
 use highwater_common::remote::Remote;
 use highwater_common::units::{human_duration, human_size};
 use highwater_common::wording;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::failure::Failure;
 use crate::output;
 
-/// Returns the field `remote` of a partition.
-pub(super) fn json(partition: &RemotePartition) -> Value {
-    let mut object = status::remote_partition(partition);
-    object["local_start_offset"] = json!(partition.local_start);
-    object["remote_bytes"] = json!(partition.remote_bytes);
-    object["remote_end_offset"] = json!(partition.remote_end);
-    object["objects"] = json!(partition.objects);
-    object["upload_lag_bytes"] = json!(partition.waiting_bytes);
-    object["upload_lag_ms"] = json!(partition.waiting_for.map(|waited| waited.as_millis()));
-    object
+/// The field `remote` of a partition in `topic describe --json`.
+#[derive(Serialize)]
+pub(super) struct RemoteObject {
+    #[serde(flatten)]
+    status: RemoteStatus,
+    local_start_offset: i64,
+    remote_bytes: i64,
+    remote_end_offset: Option<i64>,
+    objects: i32,
+    upload_lag_bytes: i64,
+    upload_lag_ms: Option<u128>,
+}
+
+impl From<&RemotePartition> for RemoteObject {
+    fn from(partition: &RemotePartition) -> Self {
+        Self {
+            status: partition.into(),
+            local_start_offset: partition.local_start,
+            remote_bytes: partition.remote_bytes,
+            remote_end_offset: partition.remote_end,
+            objects: partition.objects,
+            upload_lag_bytes: partition.waiting_bytes,
+            upload_lag_ms: partition.waiting_for.map(|waited| waited.as_millis()),
+        }
+    }
 }
 
 /// Prints a table of the partitions of one topic, if there are any. Standard error has the first failure.

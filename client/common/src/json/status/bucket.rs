@@ -31,11 +31,6 @@ impl From<&RemotePartition> for RemoteStatus {
     }
 }
 
-/// Returns the [`RemoteStatus`] of a partition as JSON.
-pub fn remote_partition(partition: &RemotePartition) -> serde_json::Value {
-    crate::json::sorted(&RemoteStatus::from(partition))
-}
-
 /// The backups in a bucket.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
