@@ -160,7 +160,7 @@ fn data_requests(bytes: &[u8]) {
                     header,
                     acks,
                     bad_timestamps: Vec::new(),
-                    bad_schema: None,
+                    objection: None,
                     has_dead_letters: false,
                     transaction: None,
                 };
@@ -302,7 +302,7 @@ pub(crate) fn snapshots() -> Vec<Vec<u8>> {
             header,
             acks: Acks::All,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         };

@@ -54,7 +54,7 @@ impl Producer {
             header,
             acks: Acks::All,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         }

@@ -237,7 +237,7 @@ impl Session {
             header,
             acks: self.acks,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction,
         }

@@ -28,7 +28,7 @@ pub(super) struct ProducedBatch {
     pub(super) header: BatchHeader,
     pub(super) acks: Acks,
     pub(super) bad_timestamps: Vec<i32>,
-    pub(super) bad_schema: Option<Box<Objection>>,
+    pub(super) objection: Option<Box<Objection>>,
     pub(super) has_dead_letters: bool,
     pub(super) transaction: Option<BatchTransaction>,
 }
@@ -77,7 +77,7 @@ impl DataMachine {
         token: Token,
         out: &mut Outcome<Reply>,
     ) {
-        let ProducedBatch { mut batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction } =
+        let ProducedBatch { mut batch, header, acks, bad_timestamps, objection, has_dead_letters, transaction } =
             produced;
         let header = &header;
         let required = required_replicas(at);
@@ -141,7 +141,7 @@ impl DataMachine {
             let message = format!("the timestamp of record {first} is outside the topic's limits");
             return reject(at_once, Rejection::new(ErrorCode::InvalidTimestamp, message), bad_timestamps);
         }
-        if let Some(cause) = bad_schema {
+        if let Some(cause) = objection {
             if cause.is_temporary() {
                 self.rejected_at = Some(at.now);
             }

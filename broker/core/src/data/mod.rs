@@ -99,7 +99,7 @@ pub enum Request {
         /// The first records whose timestamps violate the topic's settings.
         bad_timestamps: Vec<i32>,
         /// A reason to reject the batch, unless it is already in the log.
-        bad_schema: Option<Box<Objection>>,
+        objection: Option<Box<Objection>>,
         /// Whether the batch holds dead letters that a node writes. Their records were accepted once, so the topic's
         /// size limit does not apply.
         has_dead_letters: bool,
@@ -246,9 +246,9 @@ impl Machine for DataMachine {
             Request::WriteMarker(_) if takes_only_copies => {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             }
-            Request::Produce { batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction } => {
+            Request::Produce { batch, header, acks, bad_timestamps, objection, has_dead_letters, transaction } => {
                 let produced =
-                    ProducedBatch { batch, header, acks, bad_timestamps, bad_schema, has_dead_letters, transaction };
+                    ProducedBatch { batch, header, acks, bad_timestamps, objection, has_dead_letters, transaction };
                 self.produce(at, produced, token, out);
             }
             Request::Verified { producer, verification, answer } => {

@@ -249,7 +249,7 @@ impl Script for TestPartition {
                     header,
                     acks,
                     bad_timestamps: Vec::new(),
-                    bad_schema: None,
+                    objection: None,
                     has_dead_letters: false,
                     transaction,
                 })

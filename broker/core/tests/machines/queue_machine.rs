@@ -173,7 +173,7 @@ impl TestQueue {
             header,
             acks: Acks::All,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         };

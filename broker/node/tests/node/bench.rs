@@ -144,7 +144,7 @@ impl Sent {
             header,
             acks: self.acks,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         }

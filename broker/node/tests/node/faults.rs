@@ -131,7 +131,7 @@ fn poison(index: u64) -> Request {
         header,
         acks: Acks::All,
         bad_timestamps: Vec::new(),
-        bad_schema: None,
+        objection: None,
         has_dead_letters: false,
         transaction: None,
     }

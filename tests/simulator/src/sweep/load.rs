@@ -99,7 +99,7 @@ fn request_with(record: &Record, copies: u64, acks: Acks) -> Request {
         header,
         acks,
         bad_timestamps: Vec::new(),
-        bad_schema: None,
+        objection: None,
         has_dead_letters: false,
         transaction: None,
     }

@@ -58,7 +58,7 @@ impl World {
             header,
             acks: Acks::All,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         };

@@ -37,7 +37,7 @@ fn write(world: &mut World, place: PartitionId, bytes: usize, acks: Acks) -> Res
             batch,
             acks,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         };

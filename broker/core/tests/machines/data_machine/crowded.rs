@@ -29,7 +29,7 @@ impl TestPartition {
             batch,
             acks: Acks::All,
             bad_timestamps: Vec::new(),
-            bad_schema: None,
+            objection: None,
             has_dead_letters: false,
             transaction: None,
         };

@@ -240,7 +240,7 @@ fn submit_batch(shell: &Shell, options: &ProduceOptions, reserved: Reserved, act
         header,
         acks: target.acks,
         bad_timestamps,
-        bad_schema: objection,
+        objection,
         has_dead_letters: options.has_dead_letters,
         transaction: target.transaction,
     };
