@@ -33,7 +33,7 @@ export function testTopics(node) {
       assert.match(await node.run("topic offsets refunds"), /refunds +1 +1 +1/);
 
       await page.getByRole("link", { name: "Partitions" }).click();
-      await change(page, "Add partitions", { "Partitions in all": "4" });
+      await change(page, "Add partitions", { "Partitions in all": "4", "Type “refunds” to confirm": "refunds" });
       await eventually(async () => assert.equal(await page.locator("tbody tr").count(), 4));
       assert.match(await page.locator("tbody .badge").first().innerText(), /^node \d/);
       await inspect(page, "partitions");

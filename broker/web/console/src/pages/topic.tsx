@@ -18,6 +18,9 @@ import { PartitionsInBucket } from "./bucket";
 import { GroupTable } from "./groups";
 import { Settings } from "./settings";
 
+const ONLY_FROM_BACKUP =
+  "Only a restore can bring them back, if the cluster has a backup of them. Such a backup stays for a day by default.";
+
 const recordsOf = ({ start, end }: Partition) => (start && end ? Number(BigInt(end) - BigInt(start)) : null);
 
 function Replicas({ replicas, in_sync }: Partition) {
@@ -65,6 +68,7 @@ function Partitions({ topic, details, throughput }: Props & { throughput: Throug
     <FormAction
       label="Add partitions"
       verb="Add"
+      confirm={topic}
       submit={({ total }) => send("POST", "api/partitions", { topic, total: Number(total) })}
     >
       <Field
@@ -131,7 +135,7 @@ function Buttons({ topic, details: { partitions, allowed, is_internal }, subject
     <>
       {allowed.includes("DELETE") && (
         <FormAction label="Empty" title="Empty topic" isDangerous confirm={topic} submit={empty}>
-          <p>This deletes all records that the topic has when you confirm. It cannot be undone.</p>
+          <p>This deletes all records that the topic has when you confirm. {ONLY_FROM_BACKUP}</p>
           <p>
             The topic keeps its partitions and settings, and its offsets continue. Groups lose the records that they
             have not read.
@@ -140,7 +144,7 @@ function Buttons({ topic, details: { partitions, allowed, is_internal }, subject
       )}
       {mayDelete && (
         <FormAction label="Delete" title="Delete topic" isDangerous confirm={topic} submit={remove}>
-          <p>This deletes the topic with all its records. It cannot be undone.</p>
+          <p>This deletes the topic with all its records. {ONLY_FROM_BACKUP}</p>
         </FormAction>
       )}
       {allowed.includes("WRITE") && <Produce topic={topic} partitions={partitions.length} subjects={subjects} />}
