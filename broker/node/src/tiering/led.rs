@@ -18,6 +18,7 @@ use super::{restore, upload};
 use crate::limits::{MANIFEST_PAUSE_MS, RESTORE_RETRY_MS};
 use crate::node::bucket::tiering_status::JobStatus;
 use crate::replica::Replica;
+use crate::replica::typed_reply::narrow_reply;
 
 /// A replica in a term in which it leads.
 pub(super) struct LeadingReplica {
@@ -65,10 +66,8 @@ impl LeadingReplica {
 
     /// Returns the committed manifest, once a majority has confirmed that this replica still leads.
     pub(super) async fn confirmed_manifest(&self, job: &Job) -> Result<Arc<Manifest>, JobError> {
-        match self.submit(job, vec![TieringRequest::Manifest]).await? {
-            Some(data::Reply::Manifest(manifest)) => Ok(manifest),
-            other => unreachable!("unexpected reply to a request for the manifest: {other:?}"),
-        }
+        let reply = self.submit(job, vec![TieringRequest::Manifest]).await?;
+        Ok(narrow_reply(reply.expect("a request was submitted"))?)
     }
 
     /// Submits requests in order, and waits until all are committed. Returns the last reply.
