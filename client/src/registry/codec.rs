@@ -181,6 +181,23 @@ impl Codec {
         Ok(Encoder { id: version.id, schema: Arc::new(schema), message: None, branches: None })
     }
 
+    /// Returns the schemas of all versions of a subject, oldest first, including soft-deleted ones.
+    #[doc(hidden)]
+    pub async fn versions(&self, subject: &str) -> Result<Vec<Arc<Schema>>> {
+        let subject = in_context(self.context.as_deref(), subject);
+        let mut schemas = Vec::new();
+        for number in self.registry.versions(&subject, true).await? {
+            let version = self.registry.version(&subject, Some(number), true).await?;
+            match self.registry.parse(context_of(&subject), &version.definition).await {
+                Ok(schema) => schemas.push(Arc::new(schema)),
+                // No record can be decoded with such a version either.
+                Err(error) if matches!(error.kind(), RegistryErrorKind::Schema | RegistryErrorKind::NotFound) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(schemas)
+    }
+
     /// Returns a parsed schema. Errors are those of [`Codec::decode`].
     #[doc(hidden)]
     pub async fn schema(&self, name: SchemaId) -> Result<Arc<Schema>> {

@@ -10,6 +10,7 @@ use crate::json::Json;
 use crate::json_schema::{self, JsonSchema};
 use crate::outline::{Outline, Walk};
 use crate::protobuf::{self, ProtobufSchema};
+use crate::renames::NamedFields;
 use crate::typed::{self, Datum, ReadError};
 use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits};
 
@@ -171,6 +172,15 @@ impl Schema {
             Parsed::Avro(schema) => Walk::deepest(&|walk| schema.outline(walk)),
             Parsed::Protobuf(schema) => schema.outline(payload),
             Parsed::Json(schema) => Walk::deepest(&|walk| schema.outline(walk)),
+        }
+    }
+
+    /// Returns the fields of each Avro record or Protobuf message, also of those that the schema references.
+    pub(crate) fn named_fields(&self) -> Vec<NamedFields<'_>> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.named_fields(),
+            Parsed::Protobuf(schema) => schema.named_fields(),
+            Parsed::Json(_) => Vec::new(),
         }
     }
 

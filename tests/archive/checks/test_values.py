@@ -77,3 +77,29 @@ def test_schemas_get_a_common_type(run: Pipeline) -> None:
             run.highwater("archive", "typed", "--to", "typed", "--format", "schema", "--exit")
     for flags in [], ["--archive", "typed"]:
         check_rows(run, "typed", "select sum(amount) from typed", "39.5", *flags)
+
+
+def test_renamed_fields_keep_their_older_values(run: Pipeline) -> None:
+    """A sum over the new name left out the older records."""
+
+    def write(topic: str, kind: str, schema: str, value: object) -> None:
+        run.highwater("schema", "register", "-", "--type", kind, "-s", f"{topic}-value", input=schema)
+        run.highwater("produce", topic, "--create", "--schema", f"{topic}-value", input=json.dumps(value))
+
+    for name, value in ("amt", 100), ("amount", 5):
+        line = f"message Line {{ int64 {name} = 1; }}"
+        order = f"int64 {name} = 1; Line line = 2; repeated Line lines = 3; map<string, Line> by_id = 4;"
+        record = {name: value, "line": {name: value}, "lines": [{name: value}], "by_id": {"a": {name: value}}}
+        write("numbered", "protobuf", f'syntax = "proto3"; message Order {{ {order} }} {line}', record)
+    run.highwater("archive", "numbered", "--to", "numbered", "--format", "schema", "--exit")
+    query = "select sum(amount), sum(line.amount), sum(lines[1].amount), sum(by_id['a'].amount), sum(amt) from numbered"
+    for flags in [], ["--archive", "numbered"]:
+        check_rows(run, "numbered", query, "105,105,105,105,100", *flags)
+
+    old = [{"name": "amt", "type": "int"}, {"name": "memo", "type": "bytes"}]
+    new = [{"name": "amount", "type": "long", "aliases": ["amt"]}, {"name": "note", "type": "string", "aliases": ["memo"]}]
+    for fields, written in (old, {"amt": 100, "memo": ""}), (new, {"amount": 5, "note": "n"}):
+        write("aliased", "avro", json.dumps({"type": "record", "name": "Order", "fields": fields}), written)
+    check_rows(run, "aliased", "select sum(amount) from aliased", "105")
+    check_failure(run, "aliased", "select count(note) from aliased", "older records have note in the column memo")
+    check_rows(run, "aliased", "select note from aliased where memo is null", "n")

@@ -7,6 +7,7 @@ use highwater_client::consumer::BatchRecords;
 use highwater_client::registry::{Codec, RegistryErrorKind};
 use highwater_client::{Client, Isolation, StartFrom, Topic};
 use highwater_iceberg::Offsets;
+use highwater_schema::Renames;
 use highwater_schema::frame::SchemaId;
 
 use crate::error::Result;
@@ -127,6 +128,18 @@ impl Source {
             }
         }
         Ok(false)
+    }
+
+    /// Returns the fields that the subject `TOPIC-value` has renamed, or `None` if this client may not read its versions.
+    pub async fn renames(&self) -> Result<Option<Renames>> {
+        let Some(codec) = &self.codec else { return Ok(Some(Renames::default())) };
+        let attempt = async || match codec.versions(&format!("{}-value", self.topic)).await {
+            Ok(versions) => Ok(Some(Renames::between(versions.iter().map(Arc::as_ref)))),
+            Err(error) if error.kind() == RegistryErrorKind::NotFound => Ok(Some(Renames::default())),
+            Err(error) if error.kind() == RegistryErrorKind::Denied => Ok(None),
+            Err(error) => Err(error),
+        };
+        self.retry.run("the schema registry", attempt).await
     }
 
     /// A registry that does not answer says nothing about the record, so this waits for it.

@@ -29,6 +29,7 @@ pub use drift::Drift;
 pub use format::Format;
 pub(crate) use format::VALUE_COLUMN;
 pub(crate) use meanings::{OPEN_SCALE, decimal_text};
+pub(crate) use names::source as field_of_column;
 pub use proposal::{Proposal, unmatched};
 pub use record::Record;
 pub(crate) use scalar::decimal_bytes;

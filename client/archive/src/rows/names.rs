@@ -102,7 +102,7 @@ pub(super) fn comment(name: &str, source: &str, is_json: bool) -> Option<String>
 }
 
 /// Returns the field that a column holds, or `None` for the columns `kafka_*`.
-pub(super) fn source(column: &Field, is_at_top: bool) -> Option<String> {
+pub(crate) fn source(column: &Field, is_at_top: bool) -> Option<String> {
     if is_at_top && kafka::NAMES.contains(&&*column.name) {
         return None;
     }

@@ -135,7 +135,7 @@ fn exact_cast(kind: &Type) -> Option<(String, String)> {
 }
 
 /// Returns the rows of a query, with other expressions for some columns.
-fn replaced<'a>(columns: impl Iterator<Item = (&'a String, String)>, rows: &str) -> String {
+pub(super) fn replaced<'a>(columns: impl Iterator<Item = (&'a String, String)>, rows: &str) -> String {
     let columns: Vec<_> = columns.map(|(name, cell)| format!("{cell} AS {}", quoted_name(name))).collect();
     if columns.is_empty() {
         return rows.to_owned();

@@ -1,10 +1,12 @@
 //! The temporary files of a query: the table's metadata, and the records after its offsets.
 
 use highwater_iceberg::Table;
+use highwater_schema::Renames;
 
 use super::checks::Checks;
 use super::current::{JsonEvents, changes_of_columns};
 use super::doubts::late_columns;
+use super::renames::merged_columns;
 use super::script::{Bucket, COLUMNS_FILE, Script};
 use crate::Error;
 use crate::files::{Writer, last_texts};
@@ -22,6 +24,7 @@ pub struct Folder {
     /// Number of the table's rows that have a `kafka_error`.
     table_misfits: u64,
     late_columns: Vec<DeclaredColumn>,
+    renames: Renames,
     /// If the values choose the columns.
     proposal: Option<Proposal>,
     /// If the values are JSON, and the query may ask for current rows.
@@ -56,6 +59,11 @@ impl Folder {
         self.table_misfits = table.survey(kafka::ERROR).await.map_err(Error::from)?.values;
         self.late_columns = late_columns(table)?;
         Ok(())
+    }
+
+    /// Gives the columns of these renamed fields the values that older records have under their earlier names.
+    pub fn follow_renames(&mut self, renames: Renames) {
+        self.renames = renames;
     }
 
     /// Lets the values choose the columns of JSON. Returns those of a sample, which [`Folder::retype`] corrects.
@@ -182,6 +190,7 @@ impl Folder {
         // This gives the views all columns, also if there is no record.
         self.write(COLUMNS_FILE, &writer.empty_file())?;
 
+        self.script.merged = merged_columns(&writer.schema().fields, &self.renames);
         let misfits = self.misfits + self.table_misfits;
         let has_table = self.script.metadata.is_some();
         self.script.checks = Checks::new(writer.schema(), misfits > 0, &self.late_columns, has_table);

@@ -7,6 +7,7 @@ mod current;
 mod doubts;
 mod folder;
 mod guess;
+mod renames;
 mod script;
 
 pub use doubts::doubts;

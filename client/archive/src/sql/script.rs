@@ -33,6 +33,8 @@ pub struct Script {
     pub(super) repeats: bool,
     /// The columns of the table that have other types in the files.
     pub(super) retyped: Vec<String>,
+    /// The names and expressions of the columns that get values from the earlier names of their fields.
+    pub(super) merged: Vec<(String, String)>,
     /// If the records are change events.
     pub(super) changes: Option<Changes>,
     pub(super) checks: Checks,
@@ -104,6 +106,8 @@ impl Script {
             rows =
                 format!("SELECT {columns} FROM iceberg_scan({})\n  UNION ALL BY NAME\n  {rows}", quoted_text(metadata));
         }
+
+        let rows = checks::replaced(self.merged.iter().map(|(name, cell)| (name, cell.clone())), &rows);
 
         if self.changes.is_some() || self.checks.has_late_columns() {
             statements.push(current::MACROS.trim_end().to_owned());

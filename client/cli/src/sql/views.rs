@@ -211,6 +211,13 @@ async fn read_topic(
     result.map_err(|error| explained(error, arguments))?;
 
     folder.sample_changes(&source).await?;
+    // After the records, so that the versions include all that they were written with.
+    match source.renames().await? {
+        Some(renames) => folder.follow_renames(renames),
+        None => eprintln!(
+            "highwater: {name}: you may not read the subject {name}-value, so renamed fields lack their older values"
+        ),
+    }
     // A range without values still has the columns that a query names.
     if format == Format::Schema && writer.schema().fields.iter().all(|field| field.name.starts_with("kafka_")) {
         let columns =

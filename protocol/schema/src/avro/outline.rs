@@ -5,10 +5,26 @@ use super::logical::Logical;
 use super::time::Time;
 use super::types::{Kind, TypeId, has_choice};
 use crate::outline::{Meaning, Outline, TooLarge, Walk};
+use crate::renames::{FieldName, NamedFields};
 
 impl AvroSchema {
     pub(crate) fn outline(&self, walk: &mut Walk) -> Result<Outline, TooLarge> {
         self.outline_of(self.root, walk)
+    }
+
+    /// Returns the names and aliases of the fields of each record.
+    pub(crate) fn named_fields(&self) -> Vec<NamedFields<'_>> {
+        let mut records = Vec::new();
+        for defined in &self.types {
+            let Kind::Record(record) = &defined.kind else { continue };
+            let fields = record.fields.iter().map(|field| FieldName {
+                name: &field.name,
+                aliases: &field.aliases,
+                number: None,
+            });
+            records.push(NamedFields { message: "", fields: fields.collect() });
+        }
+        records
     }
 
     fn outline_of(&self, id: TypeId, walk: &mut Walk) -> Result<Outline, TooLarge> {

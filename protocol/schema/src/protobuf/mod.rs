@@ -35,6 +35,7 @@ use self::source::SourceLocations;
 use self::types::Types;
 use crate::json::Json;
 use crate::outline::{Outline, Walk};
+use crate::renames::{FieldName, NamedFields};
 use crate::typed::Datum;
 use crate::{Checks, Form, Problem, RecordError, Role, SchemaError, Source, Steps};
 
@@ -127,6 +128,20 @@ impl ProtobufSchema {
     pub(crate) fn outline(&self, payload: &[u8]) -> Result<Outline, RecordError> {
         let (message, _) = record::read_position(&self.types, payload)?;
         Walk::deepest(&|walk| outline::of_message(&self.types, message, walk))
+    }
+
+    /// Returns the names and numbers of the fields of each message.
+    pub(crate) fn named_fields(&self) -> Vec<NamedFields<'_>> {
+        let mut messages = Vec::new();
+        for message in &self.types.messages {
+            let fields = message.fields.iter().map(|field| FieldName {
+                name: &field.name,
+                aliases: &[],
+                number: Some(field.number),
+            });
+            messages.push(NamedFields { message: &message.name, fields: fields.collect() });
+        }
+        messages
     }
 
     /// Appends a record as JSON. Returns whether the schema knows all its fields.
