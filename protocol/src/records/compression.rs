@@ -303,6 +303,7 @@ pub(super) struct Decompressor<'a> {
 /// The reader of a codec.
 enum Source<'a> {
     Gzip(Box<GzipReader<'a>>),
+    Lz4(Box<Lz4Reader<'a>>),
     Other(Box<dyn Read + 'a>),
 }
 
@@ -312,15 +313,19 @@ impl<'a> Decompressor<'a> {
             Compression::None => Source::Other(Box::new(bytes)),
             Compression::Gzip => Source::Gzip(Box::new(GzipReader::new(bytes))),
             Compression::Snappy => Source::Other(Box::new(SnappyReader::new(bytes, limit)?)),
-            Compression::Lz4 => Source::Other(Box::new(Lz4Reader::new(bytes)?)),
+            Compression::Lz4 => Source::Lz4(Box::new(Lz4Reader::new(bytes)?)),
             Compression::Zstd => Source::Other(Box::new(ZstdReader::new(bytes)?)),
         };
         Ok(Self { source, left: limit, limit })
     }
 
-    /// Whether the bytes read so far come from more than one gzip member.
-    pub(super) fn has_several_gzip_members(&self) -> bool {
-        matches!(&self.source, Source::Gzip(gzip) if gzip.has_several_members())
+    /// After all was read, returns whether any bytes follow the first gzip member or the LZ4 frame.
+    pub(super) fn has_trailing_data(&self) -> bool {
+        match &self.source {
+            Source::Gzip(gzip) => gzip.has_several_members(),
+            Source::Lz4(lz4) => lz4.has_trailing_bytes(),
+            Source::Other(_) => false,
+        }
     }
 
     /// Returns how many bytes were read so far.
@@ -338,6 +343,7 @@ impl Read for Decompressor<'_> {
     fn read(&mut self, to: &mut [u8]) -> std::io::Result<usize> {
         let count = match &mut self.source {
             Source::Gzip(gzip) => gzip.read(to)?,
+            Source::Lz4(lz4) => lz4.read(to)?,
             Source::Other(reader) => reader.read(to)?,
         };
         self.check_room_for(count).map_err(std::io::Error::other)?;

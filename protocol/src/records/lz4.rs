@@ -173,6 +173,11 @@ impl<'a> Lz4Reader<'a> {
         })
     }
 
+    /// Whether the frame has been read to its end, and other bytes follow it.
+    pub(super) fn has_trailing_bytes(&self) -> bool {
+        self.is_finished && !self.left.is_empty()
+    }
+
     /// Removes the next block from the frame. Returns `None` at the end mark.
     fn split_off_block(&mut self) -> Result<Option<Block<'a>>, RecordsError> {
         let marked_length = u32::from_le_bytes(take(&mut self.left)?);

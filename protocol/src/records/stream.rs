@@ -81,9 +81,10 @@ impl<'a> RecordStream<'a> {
         self.decompressor.output_bytes()
     }
 
-    /// Whether the records read so far come from more than one gzip member. librdkafka reads only the first.
-    pub fn has_several_gzip_members(&self) -> bool {
-        self.decompressor.has_several_gzip_members()
+    /// After the last record, returns whether any bytes follow the first gzip member or the LZ4 frame. Java's consumer
+    /// reads such a batch, but librdkafka misses records or fails.
+    pub fn has_trailing_data(&self) -> bool {
+        self.decompressor.has_trailing_data()
     }
 
     /// Moves to the next record. Returns `None` after the last one.

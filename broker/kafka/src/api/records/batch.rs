@@ -84,7 +84,7 @@ pub(super) fn prepare(
     };
 
     // The size of the records was checked above, and correct offsets may add a few bytes to it.
-    if check.has_wrong_offsets || check.has_several_gzip_members {
+    if check.has_wrong_offsets || check.has_trailing_data {
         if work_limit == WorkLimit::Small {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
@@ -219,21 +219,26 @@ mod tests {
         assert_eq!(header.compression(), Ok(Compression::Zstd));
     }
 
-    /// Consumers with librdkafka got only the records of the first member.
+    /// Consumers with librdkafka got only the records of the first gzip member, and stopped at bytes after an LZ4 frame.
     #[test]
-    fn several_gzip_members_become_one() {
+    fn data_after_the_first_member_or_frame_is_repaired() {
         let plain = batch(Compression::None, &[WALL, WALL + 1], WALL + 1);
-        let (first, second) = plain[HEADER_BYTES..].split_at(5);
-        let members = [first, second].map(|part| compress(Compression::Gzip, None, part).expect("compresses"));
-        let usual = batch(Compression::Gzip, &[WALL, WALL + 1], WALL + 1);
-        let mut sent = BytesMut::from(&[&usual[..HEADER_BYTES], &members.concat()].concat()[..]);
-        let length = i32::try_from(sent.len() - 12).expect("is short");
-        sent[8..12].copy_from_slice(&length.to_be_bytes());
-        // This also computes the CRC.
-        stamp_max_timestamp(&mut sent, Timestamp(WALL + 1));
+        let records = &plain[HEADER_BYTES..];
+        let compressed = |codec, part| compress(codec, None, part).expect("compresses");
+        let members = [compressed(Compression::Gzip, &records[..5]), compressed(Compression::Gzip, &records[5..])];
+        let frame_and_byte = [compressed(Compression::Lz4, records), vec![0].into()];
 
-        let (stored, ..) = prepared(sent, &[], WorkLimit::Turn).expect("is done");
-        assert_eq!(stored, usual);
+        for (codec, payload) in [(Compression::Gzip, members.concat()), (Compression::Lz4, frame_and_byte.concat())] {
+            let usual = batch(codec, &[WALL, WALL + 1], WALL + 1);
+            let mut sent = BytesMut::from(&[&usual[..HEADER_BYTES], &payload].concat()[..]);
+            let length = i32::try_from(sent.len() - 12).expect("is short");
+            sent[8..12].copy_from_slice(&length.to_be_bytes());
+            // This also computes the CRC.
+            stamp_max_timestamp(&mut sent, Timestamp(WALL + 1));
+
+            let (stored, ..) = prepared(sent, &[], WorkLimit::Turn).expect("is done");
+            assert_eq!(stored, usual, "{codec:?}");
+        }
     }
 
     /// A producer of such batches on two topics held both threads of a node for seconds.

@@ -27,8 +27,8 @@ pub(super) struct RecordCheck {
     pub(super) bad_times: Vec<i32>,
     /// Whether the offset of any record differs from its position.
     pub(super) has_wrong_offsets: bool,
-    /// Whether the records are in several gzip members, of which librdkafka would read only the first.
-    pub(super) has_several_gzip_members: bool,
+    /// Whether bytes follow the first gzip member or the LZ4 frame, so that librdkafka could not read the batch.
+    pub(super) has_trailing_data: bool,
 }
 
 /// Why a batch is rejected.
@@ -64,12 +64,8 @@ impl RecordCheck {
         let codec = header.compression()?;
         let keeps_compressed_data = codec != Compression::None && config.compression.is_none_or(|own| own == codec);
 
-        let mut check = Self {
-            newest: NO_TIMESTAMP,
-            bad_times: Vec::new(),
-            has_wrong_offsets: false,
-            has_several_gzip_members: false,
-        };
+        let mut check =
+            Self { newest: NO_TIMESTAMP, bad_times: Vec::new(), has_wrong_offsets: false, has_trailing_data: false };
         let mut keyless = Vec::new();
         let mut position = 0;
         while let Some(record) = stream.advance()? {
@@ -97,7 +93,7 @@ impl RecordCheck {
             position += 1;
         }
 
-        check.has_several_gzip_members = stream.has_several_gzip_members();
+        check.has_trailing_data = stream.has_trailing_data();
         if keyless.is_empty() { Ok(check) } else { Err(BatchError::Keyless(keyless)) }
     }
 }
