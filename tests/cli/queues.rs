@@ -255,7 +255,7 @@ fn health_reports_jobs_that_were_deleted_before_they_were_finished() {
     let broker = broker_with("a\nb\nc\nd\n");
     assert_eq!(work(&broker, "workers", &["-n", "1"]), "a");
     broker.ok(&["topic", "trim", "jobs", "--offset", "3", "--yes"], "");
-    assert_eq!(work(&broker, "workers", &["-e"]), "d");
+    broker.fails(ERROR, &["consume", "jobs", "--share", "workers", "-e"]);
     let warning = "up to 2 records of topic jobs that group workers had not finished";
     assert!(health(&broker).contains(warning), "{}", health(&broker));
 }

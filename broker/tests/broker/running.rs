@@ -61,7 +61,7 @@ impl Node {
     /// Returns the metrics whose name and labels begin with `start`.
     fn metrics(&self, start: &str) -> Vec<String> {
         let mut stream = TcpStream::connect(&self.http).expect("connects");
-        write!(stream, "GET /metrics HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").expect("writes");
+        write!(stream, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").expect("writes");
         let mut page = String::new();
         stream.read_to_string(&mut page).expect("reads");
         page.lines().filter(|line| line.starts_with(start)).map(str::to_owned).collect()
