@@ -12,7 +12,7 @@ use super::limits::RESTORE_REQUESTS;
 use super::objects::newest_state;
 use super::report::Report;
 
-/// A backup of an ancestor with records that its descendant was restored without, or has deleted since.
+/// A backup in the cluster that another cluster was restored from, with records that the restored cluster lacks.
 pub(super) struct NewerBackup {
     pub(super) topic: String,
     pub(super) folder: Folder,

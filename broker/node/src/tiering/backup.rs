@@ -24,7 +24,8 @@ use crate::peer::backups::Reach;
 /// What a leader knows about the backup of its partition.
 #[derive(Default)]
 pub(super) struct Backups {
-    /// What was known when the folder was last listed for a backup.
+    /// The bucket's ownership state when the leader last listed the partition's backups. If it changes, they are listed
+    /// again.
     loaded: Option<Circumstances>,
     /// Whether it was empty then, and has not been written to since.
     pub(super) is_unused: bool,

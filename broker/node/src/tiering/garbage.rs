@@ -22,7 +22,8 @@ struct Wait {
     stamp: Option<u64>,
 }
 
-/// The waits as the bucket has them. Fields may be added, but never changed or removed.
+/// Since when each unneeded object has waited for its deletion, as stored in the bucket. Fields may be added, but never
+/// changed or removed.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SavedGarbage {
     /// The hashes of the keys.

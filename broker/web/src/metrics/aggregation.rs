@@ -52,7 +52,7 @@ pub(super) struct Label<'a> {
 }
 
 struct Counter {
-    /// The hash of its sum's series.
+    /// The hash that identifies the aggregated series to which this counter is added.
     sum: u64,
     value: f64,
 }

@@ -38,7 +38,7 @@ enum Phase {
     OldAcls,
 }
 
-/// Steps of one kind, for one request.
+/// Changes of an `apply` plan that are of the same kind, such as new topics, and go into one admin request.
 pub(super) struct Batch<'a> {
     phase: Phase,
     steps: Vec<&'a Step>,

@@ -68,7 +68,7 @@ async fn mention_subscriptions(client: &Client, user: &str) {
     }
 }
 
-/// It would be in the groups of the old one, too.
+/// Prints the user groups that still list a deleted user. A new user of that name would inherit their permissions.
 async fn mention_groups(client: &Client, user: &str) {
     let principal = format!("User:{user}");
     for (group, members) in client.admin().list_user_groups(None).await.unwrap_or_default() {

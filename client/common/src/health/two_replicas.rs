@@ -4,7 +4,7 @@ use highwater_client::Topic;
 
 use crate::wording;
 
-/// Returns a warning for each such topic.
+/// Returns a warning for each internal topic that has partitions with two replicas, which tolerate no failure.
 pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
     let mut warnings = Vec::new();
     for topic in topics.iter().filter(|topic| topic.is_internal) {

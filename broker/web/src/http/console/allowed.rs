@@ -13,7 +13,7 @@ pub(super) fn operations(caller: &Caller, kind: ResourceType, name: &str) -> Ope
     Operations(allowed.map(|operation| operation.name()).collect())
 }
 
-/// Returns what decides the menu, and the buttons that belong to no topic, group or transaction.
+/// Returns the caller's permissions on the cluster, by which the console shows or hides its menu items and buttons.
 pub(super) async fn overview(caller: Caller) -> Answer<Allowed> {
     let image = caller.shell.image();
     let on_cluster = |operation| caller.allows(operation, ResourceType::Cluster, CLUSTER);
