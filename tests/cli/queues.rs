@@ -255,7 +255,8 @@ fn health_reports_jobs_that_were_deleted_before_they_were_finished() {
     let broker = broker_with("a\nb\nc\nd\n");
     assert_eq!(work(&broker, "workers", &["-n", "1"]), "a");
     broker.ok(&["topic", "trim", "jobs", "--offset", "3", "--yes"], "");
-    broker.fails(ERROR, &["consume", "jobs", "--share", "workers", "-e"]);
+    let done = broker.run(&["consume", "jobs", "--share", "workers", "-f", "%v", "-e"], "");
+    assert_eq!((done.code, done.text()), (ERROR, "d"), "{}", done.stderr);
     let warning = "up to 2 records of topic jobs that group workers had not finished";
     assert!(health(&broker).contains(warning), "{}", health(&broker));
 }
