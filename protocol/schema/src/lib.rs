@@ -8,6 +8,7 @@ mod avro;
 pub mod avro_long;
 mod compatibility;
 mod error;
+mod field_names;
 pub mod frame;
 mod guid;
 mod json;

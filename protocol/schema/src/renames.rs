@@ -4,21 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use crate::Schema;
-
-/// The fields of one Avro record or Protobuf message.
-pub(crate) struct NamedFields<'a> {
-    /// The name of the Protobuf message, within which field numbers are unique. Empty for Avro.
-    pub message: &'a str,
-    pub fields: Vec<FieldName<'a>>,
-}
-
-/// The name of a field, and what identifies the field in other versions.
-pub(crate) struct FieldName<'a> {
-    pub name: &'a str,
-    pub aliases: &'a [String],
-    pub number: Option<u32>,
-}
+use crate::field_names::NamedFields;
+use crate::schema::Schema;
 
 /// The earlier names of renamed fields, at any depth.
 #[derive(Clone, Debug, Default)]

@@ -6,11 +6,11 @@ use serde::de::DeserializeOwned;
 use std::fmt;
 
 use crate::avro::{self, AvroSchema};
+use crate::field_names::NamedFields;
 use crate::json::Json;
 use crate::json_schema::{self, JsonSchema};
 use crate::outline::{Outline, Walk};
 use crate::protobuf::{self, ProtobufSchema};
-use crate::renames::NamedFields;
 use crate::typed::{self, Datum, ReadError};
 use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps, limits};
 

@@ -4,8 +4,8 @@ use super::AvroSchema;
 use super::logical::Logical;
 use super::time::Time;
 use super::types::{Kind, TypeId, has_choice};
+use crate::field_names::{FieldName, NamedFields};
 use crate::outline::{Meaning, Outline, TooLarge, Walk};
-use crate::renames::{FieldName, NamedFields};
 
 impl AvroSchema {
     pub(crate) fn outline(&self, walk: &mut Walk) -> Result<Outline, TooLarge> {

@@ -33,9 +33,9 @@ use self::link::Linker;
 use self::scope::Entries;
 use self::source::SourceLocations;
 use self::types::Types;
+use crate::field_names::{FieldName, NamedFields};
 use crate::json::Json;
 use crate::outline::{Outline, Walk};
-use crate::renames::{FieldName, NamedFields};
 use crate::typed::Datum;
 use crate::{Checks, Form, Problem, RecordError, Role, SchemaError, Source, Steps};
 
