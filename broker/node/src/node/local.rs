@@ -30,7 +30,7 @@ use crate::replica::replies::Reply;
 
 /// What every part of a node may use: its configuration, its store, its replicas, and what they share.
 ///
-/// It has no state of a part, and no field changes after the start.
+/// `LocalNode` has no state of a part, and no field changes after the start.
 pub(crate) struct LocalNode {
     pub(crate) options: NodeOptions,
     pub(crate) identity: Identity,

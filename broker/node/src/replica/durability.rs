@@ -8,7 +8,7 @@
 //! the order that `locked_step.rs` describes, and hands its plans to the flusher.
 //!
 //! Invariant: while entries are only in the page cache, the journal says so or is about to (safety rule 13). The
-//! hard state that waits for a flush has the newest term and vote. No truncation outlasts the Ready that caused it.
+//! hard state that waits for a flush has the newest term and vote. Each truncation is planned with its own Ready.
 
 use highwater_core::config::topic::FlushMode;
 use highwater_storage::journal::record::{self, Boot, Change};

@@ -1,7 +1,7 @@
 //! Results that the flusher leaves for a replica.
 //!
 //! One flusher serves all replicas, so it must never wait for the lock of one. It writes its result into the replica's
-//! mailbox, and then only tries the lock. Whoever holds the lock looks into the mailbox after unlocking. Messages
+//! mailbox, and then only tries the lock. The lock's holder checks the mailbox after unlocking. Messages
 //! without entries wait here too while the replica is blocked.
 //!
 //! Invariant: every result is handled by the flusher, by the lock's holder, or at the next tick (safety rule 15).

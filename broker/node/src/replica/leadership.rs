@@ -4,7 +4,7 @@
 //! of that is in the log, and none of it may survive the term: the next leader may replace the entries that it is
 //! about.
 //!
-//! [`Leadership`] keeps all of it in one place. It begins when the machine is told of the election, and is emptied in
+//! [`Leadership`] keeps all of it in one place. It starts when the machine learns of the election, and is emptied in
 //! the step in which Raft steps down. The next leader derives its own from the log and from its followers' responses.
 //!
 //! Invariant: a replica that does not lead has no pipelines, effects, waiting producers or early acknowledgement. What
@@ -54,7 +54,7 @@ impl Leadership {
         self.elected_in = Some(term);
     }
 
-    /// Ends the leadership. Returns its term, if the machine was told of it and now has to be told of its end.
+    /// Ends the leadership. Returns its term, if the machine knows that it leads and must be notified.
     pub(super) fn end(&mut self) -> Option<u64> {
         self.elected_in.take()
     }

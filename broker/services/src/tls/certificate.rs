@@ -252,7 +252,7 @@ impl Certificate {
         expiries
     }
 
-    /// Logs a warning if a certificate expires soon. Open connections outlast their certificate, which would hide the
+    /// Logs a warning if a certificate expires soon. Connections stay open after it expires, which would hide the
     /// problem until the next restart.
     fn warn_of_expiry(&self) {
         let mut warned = self.warned_of_expiry.lock();

@@ -81,7 +81,7 @@ pub(super) struct ForwardedBucketEdit {
 }
 
 impl BucketEdit {
-    /// Returns the request that begins the backup series with this number, unless a later one has begun.
+    /// Returns the request that starts the backup series with this number, unless a later one exists.
     pub fn begin_history(number: u32) -> Self {
         Self::Advance(History { number, saved_state: 0 })
     }

@@ -25,12 +25,12 @@ pub struct RestoreState {
     pub first_producer_id: i64,
 }
 
-/// Whether a restore has begun or ended.
+/// Whether a restore is in progress or finished.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
 pub enum Phase {
     /// The cluster was never restored.
     None = 0,
-    /// The restore has begun, and some steps are still missing.
+    /// The restore is in progress, and some steps are still missing.
     Running = 1,
     /// All steps were made. Partitions may still be fetching their records.
     Finished = 2,

@@ -3,7 +3,7 @@
 //!
 //! `registration` announces each process to the controller. `directory_check` catches a directory that was restored
 //! from an old copy, and `other_clusters` one that has formed a cluster of its own. `recover_cluster` is the operator's
-//! way out after most nodes are lost.
+//! recovery after most nodes are lost.
 
 pub(crate) mod base_level;
 pub(crate) mod directory_check;

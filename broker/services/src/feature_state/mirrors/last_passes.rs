@@ -1,4 +1,4 @@
-//! A mirror's final copy of the schema registry before a promotion. It may outlast a promotion attempt, so the next
+//! A mirror's final copy of the schema registry before a promotion. It may continue after an attempt, so the next
 //! attempt waits for the same copy.
 //!
 //! It is valid only if the source has received no record since it began. Only then does it have all schemas that the
