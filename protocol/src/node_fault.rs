@@ -10,7 +10,7 @@ pub const HEALTH_CLIENT_ID: &str = "highwater-health";
 #[non_exhaustive]
 pub enum NodeFault {
     /// The node reaches the other nodes, but they do not reach it.
-    Deaf(i32),
+    ReceivesNothing(i32),
     /// The node exchanges heartbeats with no other node. They may all be down.
     Isolated(i32),
     /// Heartbeats arrive, but entries do not.
@@ -41,7 +41,7 @@ impl NodeFault {
     /// Converts the fault to its form in a DescribeNodes response.
     pub fn described(self) -> DescribedFault {
         let (kind, node_id, receiver_id) = match self {
-            Self::Deaf(node_id) => ("deaf", node_id, -1),
+            Self::ReceivesNothing(node_id) => ("deaf", node_id, -1),
             Self::Isolated(node_id) => ("isolated", node_id, -1),
             Self::LostEntries { from, to } => ("lost-entries", from, to),
             Self::LostHeartbeats { from, to } => ("lost-heartbeats", from, to),
@@ -57,7 +57,7 @@ impl NodeFault {
     pub fn of(described: &DescribedFault) -> Option<Self> {
         let DescribedFault { node_id, receiver_id, .. } = *described;
         match described.kind.as_str() {
-            "deaf" => Some(Self::Deaf(node_id)),
+            "deaf" => Some(Self::ReceivesNothing(node_id)),
             "isolated" => Some(Self::Isolated(node_id)),
             "lost-entries" => Some(Self::LostEntries { from: node_id, to: receiver_id }),
             "lost-heartbeats" => Some(Self::LostHeartbeats { from: node_id, to: receiver_id }),

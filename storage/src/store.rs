@@ -8,7 +8,7 @@
 //! checkpoint only once its record is durable. Log ids are never reused.
 //!
 //! ```text
-//! journal/0000000000.journal …               or a link to another disk, see [`Place`]
+//! journal/0000000000.journal …               or a link to another disk, see [`JournalLocation`]
 //! logs/<name>/log.meta                      the log's id
 //! logs/<name>/00000000000000000042.log      a segment, named by its base offset
 //! logs/<name>/00000000000000000042.index    its index, written once the segment is sealed
@@ -39,7 +39,7 @@ use crate::damage::Damage;
 use crate::disk::{Disk, DiskFile, Space};
 use crate::disk_queue::DiskQueue;
 use crate::error::{Context, StorageError};
-use crate::journal::place::Place;
+use crate::journal::location::JournalLocation;
 use crate::journal::record::{Change, HardState, LogChanges, LogId};
 use crate::journal::{self, InitialJournalState, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
@@ -164,7 +164,7 @@ pub struct Store {
     root: PathBuf,
     options: Options,
     journal: Mutex<Journal>,
-    place: Mutex<Place>,
+    location: Mutex<JournalLocation>,
     /// The journal's directory. It is copied here because the journal's location is locked during disk writes.
     journal_dir: PathBuf,
     has_journal_apart: bool,
@@ -219,9 +219,9 @@ impl Store {
         let files = OpenFiles::new(disk, options.new_disk_queue(), options.open_files, options.index_bytes);
         let disk = Arc::clone(files.disk());
 
-        let place = Place::find(disk.as_ref(), root, options.journal_dir.as_deref())?;
-        let mut replay = journal::replay(&disk, &place.dir())?;
-        place.check_reached(replay.sequence)?;
+        let location = JournalLocation::find(disk.as_ref(), root, options.journal_dir.as_deref())?;
+        let mut replay = journal::replay(&disk, &location.dir())?;
+        location.check_reached(replay.sequence)?;
         // Logs are created only after the journal has its first record. Logs without any record mean that the journal
         // was lost.
         replay.all_damaged |= replay.sequence == 0;
@@ -235,7 +235,7 @@ impl Store {
         let logs = opening.logs;
         let unknown_dirs = opening.unknown_dirs;
 
-        let (journal, place) = start_journal(&disk, place, &options, &replay, &carried, random)?;
+        let (journal, location) = start_journal(&disk, location, &options, &replay, &carried, random)?;
 
         let handles = logs.iter().map(|opened| (opened.log.id(), opened.log.handle())).collect();
         let store = Arc::new(Self {
@@ -249,9 +249,9 @@ impl Store {
             durable_sequence: AtomicU64::new(journal.durable()),
             journal_file_bytes: journal.file_bytes(),
             journal: Mutex::new(journal),
-            journal_dir: place.dir(),
-            has_journal_apart: place.other_dir().is_some(),
-            place: Mutex::new(place),
+            journal_dir: location.dir(),
+            has_journal_apart: location.other_dir().is_some(),
+            location: Mutex::new(location),
             flushing: Mutex::new(()),
             deferred: Mutex::default(),
             journal_failure: OnceLock::new(),
@@ -604,7 +604,7 @@ impl Store {
     /// Notes how far a journal on another disk has come, so that a start refuses older copies. Call this every few seconds.
     pub fn note_journal_progress(&self) {
         // The earlier note is still true, and the next call tries again.
-        drop(self.place.lock().note_reached(self.disk.as_ref(), self.durable_sequence()));
+        drop(self.location.lock().note_reached(self.disk.as_ref(), self.durable_sequence()));
     }
 
     /// Returns what the journal knows of a log.
@@ -616,25 +616,25 @@ impl Store {
 /// Starts a new journal. The old one is not read again, so the new one may be in another directory.
 fn start_journal(
     disk: &Arc<dyn Disk>,
-    mut place: Place,
+    mut location: JournalLocation,
     options: &Options,
     replay: &Replay,
     carried: &InitialJournalState,
     random: &mut dyn FnMut() -> u64,
-) -> Result<(Journal, Place), StorageError> {
+) -> Result<(Journal, JournalLocation), StorageError> {
     let next = match &options.journal_dir {
-        Some(dir) if !place.is_at(disk.as_ref(), dir) => Some(place.prepare(disk.as_ref(), dir, random())?),
+        Some(dir) if !location.is_at(disk.as_ref(), dir) => Some(location.prepare(disk.as_ref(), dir, random())?),
         _ => None,
     };
-    let dir = next.as_ref().unwrap_or(&place).dir();
+    let dir = next.as_ref().unwrap_or(&location).dir();
     let file_bytes = journal_file_bytes(options, disk.space(&dir).context("get the free space of", &dir)?);
     let journal = Journal::start(Arc::clone(disk), &dir, file_bytes, replay, carried, lap_ids(random))?;
 
     if let Some(next) = next {
-        place = place.move_to(disk.as_ref(), next, journal.durable())?;
+        location = location.move_to(disk.as_ref(), next, journal.durable())?;
     }
-    place.clean_up(disk.as_ref())?;
-    Ok((journal, place))
+    location.clean_up(disk.as_ref())?;
+    Ok((journal, location))
 }
 
 /// Makes the newest journal record durable. Every acknowledgement of its entries rests on this call.

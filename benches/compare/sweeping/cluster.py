@@ -87,8 +87,8 @@ class Cluster:
         """Returns the problems that `cluster health` names, and the nodes that are set aside."""
         health = subprocess.run(self.command("cluster", "health", "--json"), capture_output=True, timeout=TIMEOUT_S)
         troubles = json.loads(health.stdout)["troubles"]
-        for node, is_set_aside in self.metric("highwater_node_set_aside").items():
-            if is_set_aside:
+        for node, is_demoted in self.metric("highwater_node_set_aside").items():
+            if is_demoted:
                 troubles.append(f"node {node} is set aside")
         return troubles
 

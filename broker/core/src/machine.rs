@@ -25,7 +25,7 @@ use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::effect::Effect;
 use crate::manifest::Manifest;
-use crate::memory::{MemoryRoom, StateKind};
+use crate::memory::{MemoryPressure, StateKind};
 use crate::producer::OpenTransaction;
 use crate::view::ReaderView;
 
@@ -51,7 +51,7 @@ pub struct LeaderContext<'a> {
     /// Number of voters.
     pub voters: usize,
     /// The worst memory state, for this machine's kind of state, among the nodes of all replicas.
-    pub memory: MemoryRoom,
+    pub memory: MemoryPressure,
     /// The topic's settings in force.
     pub config: &'a TopicConfig,
     /// Topics and settings of the cluster, for the group machine.

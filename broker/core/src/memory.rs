@@ -99,7 +99,7 @@ impl MemoryUse {
     }
 
     /// Whether a partition with this much state can still write its snapshot, which is a second copy of that state.
-    pub fn has_room_for_snapshot(self, state_bytes: usize) -> bool {
+    pub fn snapshot_fits(self, state_bytes: usize) -> bool {
         !self.is_above_half() || state_bytes < self.free_for_buffers()
     }
 
@@ -127,7 +127,7 @@ pub enum StateKind {
 /// Whether a node has memory for more state of one kind. Heartbeats carry the numbers of the variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, prost::Enumeration)]
 #[repr(i32)]
-pub enum MemoryRoom {
+pub enum MemoryPressure {
     /// Nothing is restricted.
     Enough = 0,
     /// Idle producers are forgotten early, and new groups wait.
@@ -168,7 +168,7 @@ mod tests {
             for kind_bytes in [0, 100, 700, 2000] {
                 assert!(memory.max_state_bytes(kind_bytes, kind_bytes + 900) > kind_bytes);
                 assert!(memory.max_cache_bytes(kind_bytes) > kind_bytes);
-                assert!(memory.has_room_for_snapshot(kind_bytes));
+                assert!(memory.snapshot_fits(kind_bytes));
             }
         }
     }

@@ -410,7 +410,7 @@ pub const UPTIME_SLACK_MS: u64 = 1000;
 /// How long a sweep waits for the controller to confirm the uptime.
 pub const UPTIME_CONFIRMATION_MS: u64 = 2000;
 /// The longest pause between two reads of `owner` while the bucket fails, or is not the cluster's.
-pub const OWNER_DOUBT_MS: u64 = 10_000;
+pub const OWNER_RETRY_MAX_MS: u64 = 10_000;
 /// The upper limit of the spare disk space that local retention keeps free. It deletes tiered segments early while less
 /// is free than twice the floor plus a tenth of the disk, or plus this if that is less.
 pub const SPARE_DISK_BYTES: u64 = 2 << 30;

@@ -31,8 +31,8 @@ use crate::base::lag_history::LagHistory;
 use crate::base::limits::{CONTROLLER_CHECK, IMAGE_CHECK};
 use crate::base::memory::LastBreakdown;
 use crate::base::meters::Meters;
+use crate::base::named_locks::NamedLocks;
 use crate::base::notifiers::Notifiers;
-use crate::base::turns::NamedTurns;
 use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::events::EventLog;
@@ -72,7 +72,7 @@ pub struct Shell {
     pub authorizer: Authorizer,
     pub meters: Meters,
     /// One lock per prefix, which serializes the measurements of its disk use.
-    pub disk_turns: NamedTurns,
+    pub disk_locks: NamedLocks,
     pub audit: Arc<Audit>,
     pub events: Arc<EventLog>,
     pub resets: Resets,

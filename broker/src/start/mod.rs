@@ -35,9 +35,9 @@ use highwater_services::base::counters::Metrics;
 use highwater_services::base::directory_locks::lock_directories;
 use highwater_services::base::heavy_tasks::HeavyTasks;
 use highwater_services::base::meters::Meters;
+use highwater_services::base::named_locks::NamedLocks;
 use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::random;
-use highwater_services::base::turns::NamedTurns;
 use highwater_services::base::workers::Workers;
 use highwater_services::bucket::Buckets;
 use highwater_services::config::{Config, ReservedPort};
@@ -171,7 +171,7 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
         certificates,
         authorizer: Authorizer::new(config.security.clone()),
         meters: Meters::default(),
-        disk_turns: NamedTurns::default(),
+        disk_locks: NamedLocks::default(),
         audit: Arc::new(Audit::new(config.audit.clone())),
         events: events::current().unwrap_or_default(),
         resets: Resets::default(),

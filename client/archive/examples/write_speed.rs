@@ -19,7 +19,8 @@ fn main() {
 
     let mut random = Random(1);
     let values: Vec<_> = (0..50_000).map(|_| event(&mut random)).collect();
-    let columns = Proposal::of(&values[..1_000].iter().map(String::as_bytes).collect::<Vec<_>>()).columns_with_room();
+    let columns =
+        Proposal::of(&values[..1_000].iter().map(String::as_bytes).collect::<Vec<_>>()).columns_with_headroom();
     println!("{} columns, {} bytes a value", columns.len(), values[0].len());
     let format = Format::Json(columns);
     let schema = format.first_schema().expect("a proposal is valid");

@@ -18,8 +18,8 @@ impl Partitions {
             let first = parse_number(first).ok_or_else(wrong)?;
             let last = parse_number(last).ok_or_else(wrong)?;
 
-            let room = MAX_COUNT.saturating_sub(partitions.len());
-            let fits = usize::try_from(last.saturating_sub(first)).is_ok_and(|more| more < room);
+            let remaining = MAX_COUNT.saturating_sub(partitions.len());
+            let fits = usize::try_from(last.saturating_sub(first)).is_ok_and(|more| more < remaining);
             if first > last || !fits {
                 return Err(wrong());
             }

@@ -184,20 +184,20 @@ struct LimitedBuffer {
     bytes: Vec<u8>,
     limit: usize,
     /// Beyond this length, the buffer needs a new reservation.
-    room: usize,
+    reserved_bytes: usize,
     memory: ReservedMemory,
 }
 
 impl LimitedBuffer {
-    fn new(limit: usize, room: usize) -> Self {
-        Self { bytes: Vec::new(), limit, room, memory: ReservedMemory::default() }
+    fn new(limit: usize, reserved_bytes: usize) -> Self {
+        Self { bytes: Vec::new(), limit, reserved_bytes, memory: ReservedMemory::default() }
     }
 
     /// Reserves memory for half as much again, and for a copy of the whole.
-    fn make_room(&mut self, length: usize) -> Result<(), RecordsError> {
-        self.room = length.saturating_add(length / 2);
+    fn reserve_for(&mut self, length: usize) -> Result<(), RecordsError> {
+        self.reserved_bytes = length.saturating_add(length / 2);
         self.memory = ReservedMemory::default();
-        self.memory = reserve(self.room.saturating_add(length / 2))?;
+        self.memory = reserve(self.reserved_bytes.saturating_add(length / 2))?;
         Ok(())
     }
 }
@@ -208,8 +208,8 @@ impl Write for LimitedBuffer {
         if length > self.limit {
             return Err(std::io::Error::other(RecordsError::TooLong(self.limit)));
         }
-        if length > self.room {
-            self.make_room(length).map_err(std::io::Error::other)?;
+        if length > self.reserved_bytes {
+            self.reserve_for(length).map_err(std::io::Error::other)?;
         }
         self.bytes.extend_from_slice(bytes);
         Ok(bytes.len())
@@ -334,7 +334,7 @@ impl<'a> Decompressor<'a> {
     }
 
     /// Fails if this number of further bytes would exceed the limit.
-    pub(super) fn check_room_for(&self, bytes: usize) -> Result<(), RecordsError> {
+    pub(super) fn check_limit_for(&self, bytes: usize) -> Result<(), RecordsError> {
         if bytes > self.left { Err(RecordsError::TooLarge(self.limit)) } else { Ok(()) }
     }
 }
@@ -346,7 +346,7 @@ impl Read for Decompressor<'_> {
             Source::Lz4(lz4) => lz4.read(to)?,
             Source::Other(reader) => reader.read(to)?,
         };
-        self.check_room_for(count).map_err(std::io::Error::other)?;
+        self.check_limit_for(count).map_err(std::io::Error::other)?;
         self.left -= count;
         Ok(count)
     }

@@ -183,7 +183,7 @@ impl<'a> RecordStream<'a> {
     /// Returns the unread bytes of the record.
     fn read_record(&mut self) -> Result<Bytes, RecordsError> {
         // The length is only the producer's word.
-        self.decompressor.check_room_for(self.record_bytes.saturating_sub(self.end - self.at))?;
+        self.decompressor.check_limit_for(self.record_bytes.saturating_sub(self.end - self.at))?;
         let memory = reserve(self.record_bytes)?;
         let mut body = Vec::with_capacity(self.record_bytes);
         self.visit(self.record_bytes, |piece| body.extend_from_slice(piece))?;

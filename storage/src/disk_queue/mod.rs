@@ -151,7 +151,7 @@ impl DiskQueue {
 
         let patience = state.policy.patience();
         state.lines.join(work, Arc::clone(&waiter));
-        while !(state.is_next(&waiter) && state.policy.has_room_for(bytes, self.scheduler.now())) {
+        while !(state.is_next(&waiter) && state.policy.admits(bytes, self.scheduler.now())) {
             if waiter.wait_for(&mut state, patience).timed_out() && state.is_next(&waiter) {
                 state.policy.record_lost_patience();
             }

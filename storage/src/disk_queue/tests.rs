@@ -168,12 +168,12 @@ fn no_write_of_a_new_file_is_larger_than_the_least_piece() {
 #[test]
 fn one_window_begins_during_a_flush_unless_that_hangs() {
     let queue = DiskQueue::new(Arc::new(PlainThreads), LeastSizes::default());
-    let has_room_after_a_piece = || {
+    let admits_after_a_piece = || {
         drop(queue.acquire(DiskWork::Read, queue.piece_bytes()));
-        queue.policy().has_room_for(1, Duration::ZERO)
+        queue.policy().admits(1, Duration::ZERO)
     };
     let flush = queue.begin_flush();
-    assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true, false, true, false]);
+    assert_eq!([(); 4].map(|()| admits_after_a_piece()), [true, false, true, false]);
     drop(flush);
-    assert_eq!([(); 4].map(|()| has_room_after_a_piece()), [true; 4]);
+    assert_eq!([(); 4].map(|()| admits_after_a_piece()), [true; 4]);
 }

@@ -18,8 +18,8 @@
 
 pub(crate) mod codec;
 pub(crate) mod erasure;
+pub mod location;
 mod pending;
-pub mod place;
 pub mod record;
 pub(crate) mod replay;
 pub(crate) mod scan;
@@ -561,7 +561,7 @@ fn file_path(dir: &Path, number: u64) -> PathBuf {
 }
 
 pub(crate) fn number_of(name: &str) -> Option<u64> {
-    if name == place::GUARD {
+    if name == location::GUARD {
         return None;
     }
     name.strip_suffix(".journal")?.parse().ok()

@@ -66,7 +66,7 @@ impl DiskPolicy {
     }
 
     /// Whether background I/O of this size may go to the device now.
-    pub fn has_room_for(&self, bytes: u64, now: Duration) -> bool {
+    pub fn admits(&self, bytes: u64, now: Duration) -> bool {
         let window_bytes = self.window_bytes(now);
         let background = &self.background;
         if background.begun_during_flush.is_some_and(|begun| begun >= window_bytes) {

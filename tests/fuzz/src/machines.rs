@@ -14,7 +14,7 @@ use highwater_core::controller::registration::Registration;
 use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::data::{self, Acks, DataMachine};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -100,7 +100,7 @@ impl<M: Machine> Leader<M> {
             folded: id(self.log.len()),
             in_sync: 1,
             voters: 1,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             config: &self.config,
             cluster: &self.cluster,
         };

@@ -127,7 +127,7 @@ impl History {
     }
 
     /// Looks for anomalies, once no transaction is open and these partitions were polled from these offsets to their ends.
-    pub fn judge(&self, log_starts: &BTreeMap<PartitionId, i64>) -> Result<(), Violation> {
+    pub fn verify(&self, log_starts: &BTreeMap<PartitionId, i64>) -> Result<(), Violation> {
         // Records that were deleted before any poll passed them say nothing.
         let is_missing = |write: &Write| {
             let was_passed = |offset| {

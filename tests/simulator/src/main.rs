@@ -141,5 +141,5 @@ fn live(seeds: std::ops::Range<u64>, run: Run) -> Vec<String> {
         }
     });
     println!("{totals}");
-    totals.judged()
+    totals.complaints()
 }

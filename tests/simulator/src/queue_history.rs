@@ -149,7 +149,7 @@ impl QueueHistory {
 
     /// Checks that a queue which has nothing more to hand out has finished these records, or keeps them as failed
     /// (queue rule 11).
-    pub fn judge(
+    pub fn verify(
         &self,
         (queue, generation): (&Arc<QueueId>, Generation),
         failed: &[FailedRange],

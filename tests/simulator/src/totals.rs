@@ -71,7 +71,7 @@ impl Totals {
     }
 
     /// Returns all problems.
-    pub fn judged(mut self) -> Vec<String> {
+    pub fn complaints(mut self) -> Vec<String> {
         let hours = self.seconds / 3600;
         if self.acknowledged < hours * ACKNOWLEDGED_AN_HOUR {
             self.complain(format!("only {} records were acknowledged in {hours} hours", self.acknowledged));

@@ -17,7 +17,7 @@ use super::limits::{CROWDED_EXPIRATION_MS, MAX_PRODUCERS};
 use super::producers::SequenceCheck;
 use super::{Acks, BatchTransaction, DataMachine, Objection, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 use crate::producer::ProducerIdAndEpoch;
 use crate::rejection::Rejection;
 use crate::txn::verification::Waiting;
@@ -150,7 +150,7 @@ impl DataMachine {
         }
 
         // Removing another producer now would let a retry of that one be written twice, so the new one has to wait.
-        if at.memory == MemoryRoom::Full && header.is_idempotent() && !self.producers.knows(header.producer_id) {
+        if at.memory == MemoryPressure::Full && header.is_idempotent() && !self.producers.knows(header.producer_id) {
             self.rejected_at = Some(at.now);
             return reject(at_once, no_memory_for_producer(), Vec::new());
         }

@@ -15,7 +15,7 @@ use super::limits::{
 use super::producers::IdleRule;
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome};
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 
 impl DataMachine {
     /// Whether this leader has lately rejected a new producer, because it could not remove any other yet.
@@ -33,7 +33,7 @@ impl DataMachine {
             expired_before: Timestamp(at.earliest().0.saturating_sub_unsigned(at.config.producer_expiration_ms)),
         };
         let mut check_ms = EXPIRY_CHECK_MS;
-        if self.producers.is_crowded() || at.memory >= MemoryRoom::Short {
+        if self.producers.is_crowded() || at.memory >= MemoryPressure::Short {
             rule.expiration_ms = rule.expiration_ms.min(CROWDED_EXPIRATION_MS);
             rule.old_below = self.time_marks.old_below();
             check_ms = CROWDED_CHECK_MS;

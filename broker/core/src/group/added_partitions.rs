@@ -21,7 +21,7 @@ use super::uncommitted::assigned_partitions;
 use super::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH, Reply, SavedGroup, embedded, offsets};
 use crate::controller::image::{Image, Topic};
 use crate::machine::LeaderContext;
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 use crate::record::Change;
 
 /// The largest size of an offset's record or a count's record, without the group id.
@@ -81,7 +81,7 @@ impl GroupMachine {
     pub(super) fn update_counts(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         while let Some(id) = self.soft.outdated_counts.first() {
             // A stopped group can do without these offsets until a member is assigned the topic again.
-            let is_served = |group: &&Group| group.member_count() > 0 || at.memory == MemoryRoom::Enough;
+            let is_served = |group: &&Group| group.member_count() > 0 || at.memory == MemoryPressure::Enough;
             if let Some(group) = self.groups.get(id).filter(is_served) {
                 let names = self.used_topics(id, group, &at.cluster.image);
                 if !self.raise_counts(id, &names, at, out) {

@@ -10,7 +10,7 @@ use highwater_protocol::message::OffsetCommitRequest;
 use super::consumer::{ConsumerGroup, GroupError};
 use super::share::ShareGroup;
 use super::{Group, GroupMachine};
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 
 /// An entry in the map of groups, whose nodes are partly empty.
 const GROUP_BYTES: usize = 640;
@@ -85,31 +85,37 @@ impl GroupMachine {
         &self,
         id: &str,
         member_id: &str,
-        room: MemoryRoom,
+        pressure: MemoryPressure,
     ) -> Result<(), GroupError> {
         match self.groups.get(id) {
             Some(group)
-                if room == MemoryRoom::Full && !group.has_member(member_id) && !self.is_restarting(id, group) =>
+                if pressure == MemoryPressure::Full
+                    && !group.has_member(member_id)
+                    && !self.is_restarting(id, group) =>
             {
                 Err(no_memory_for("members"))
             }
-            _ => self.check_memory_for_group(id, room),
+            _ => self.check_memory_for_group(id, pressure),
         }
     }
 
     /// Rejects a new group that has to wait for memory.
-    pub(super) fn check_memory_for_group(&self, id: &str, room: MemoryRoom) -> Result<(), GroupError> {
-        if room == MemoryRoom::Enough || self.groups.contains_key(id) { Ok(()) } else { Err(no_memory_for("groups")) }
+    pub(super) fn check_memory_for_group(&self, id: &str, pressure: MemoryPressure) -> Result<(), GroupError> {
+        if pressure == MemoryPressure::Enough || self.groups.contains_key(id) {
+            Ok(())
+        } else {
+            Err(no_memory_for("groups"))
+        }
     }
 
     /// Rejects a commit that has to wait for memory. One that only replaces offsets never does.
     pub(super) fn check_memory_for_commit(
         &self,
         request: &OffsetCommitRequest,
-        room: MemoryRoom,
+        pressure: MemoryPressure,
     ) -> Result<(), ErrorCode> {
-        self.check_memory_for_group(&request.group_id, room).map_err(|rejection| rejection.code)?;
-        if room == MemoryRoom::Full && self.offsets.would_grow(request) { Err(WAIT) } else { Ok(()) }
+        self.check_memory_for_group(&request.group_id, pressure).map_err(|rejection| rejection.code)?;
+        if pressure == MemoryPressure::Full && self.offsets.would_grow(request) { Err(WAIT) } else { Ok(()) }
     }
 
     /// Whether a group has fewer members than positions. Its consumers must be able to come back, however full the memory is.

@@ -42,14 +42,14 @@ impl GroupMachine {
     /// Deletes the offsets of deleted topics, as many as fit into one entry.
     pub(super) fn delete_offsets_of_deleted_topics(&mut self, out: &mut Decision) {
         while let Some((name, id)) = self.soft.deleted_topics.first() {
-            let room = MAX_CHANGES_PER_BATCH.saturating_sub(out.changes.len());
-            if room == 0 {
+            let changes_left = MAX_CHANGES_PER_BATCH.saturating_sub(out.changes.len());
+            if changes_left == 0 {
                 return;
             }
-            let mut deleted = self.offsets.delete_topic(name, *id, room);
-            let pending = self.pending.in_topic(name).take(room - deleted.len());
+            let mut deleted = self.offsets.delete_topic(name, *id, changes_left);
+            let pending = self.pending.in_topic(name).take(changes_left - deleted.len());
             deleted.extend(pending.map(|key| Change::offset(&key, None)));
-            let is_done = deleted.len() < room;
+            let is_done = deleted.len() < changes_left;
             out.changes.extend(deleted);
             if !is_done {
                 return;
@@ -61,8 +61,8 @@ impl GroupMachine {
     pub(super) fn expire_offsets(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         let ids: Vec<String> = self.groups.keys().cloned().collect();
         for id in ids {
-            let room = MAX_CHANGES_PER_BATCH.saturating_sub(out.changes.len());
-            if room <= 1 {
+            let changes_left = MAX_CHANGES_PER_BATCH.saturating_sub(out.changes.len());
+            if changes_left <= 1 {
                 return;
             }
             let (since, is_unused) = match self.groups.get(&id) {
@@ -71,7 +71,7 @@ impl GroupMachine {
                 Some(Group::Consumer(group, _)) => (RetentionStart::of_consumer(group), group.is_empty()),
             };
             let Some(since) = since else { continue };
-            let (expired, has_none) = self.offsets.expired(&id, &since, at, room - 1);
+            let (expired, has_none) = self.offsets.expired(&id, &since, at, changes_left - 1);
             out.changes.extend(expired);
             if has_none && is_unused && !self.pending.has_group(&id) {
                 self.delete_group(&id, out);

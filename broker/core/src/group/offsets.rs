@@ -128,8 +128,8 @@ impl Offsets {
         for topic in &request.topics {
             for partition in &topic.partitions {
                 let stored = self.get(&key(&request.group_id, &topic.name, partition.partition_index));
-                let room = stored.map(|stored| stored.metadata.len().max(SMALL_METADATA_BYTES));
-                if room.is_none_or(|room| metadata(partition).len() > room) {
+                let allowed_bytes = stored.map(|stored| stored.metadata.len().max(SMALL_METADATA_BYTES));
+                if allowed_bytes.is_none_or(|allowed_bytes| metadata(partition).len() > allowed_bytes) {
                     return true;
                 }
             }

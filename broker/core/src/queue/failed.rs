@@ -93,8 +93,8 @@ mod tests {
     #[test]
     fn a_shortened_list_covers_every_failed_record() {
         let ranges = [0, 10, 20, 30].map(|first| FailedRange { first, last: first + 1, ..FailedRange::default() });
-        let check = |room: usize, expected: &[(i64, i64, i64)]| {
-            let shortened = shorten(ranges.iter(), room * RANGE_BYTES);
+        let check = |max_ranges: usize, expected: &[(i64, i64, i64)]| {
+            let shortened = shorten(ranges.iter(), max_ranges * RANGE_BYTES);
             let found = shortened.iter().map(|range| (range.first, range.last, range.merged_records));
             assert_eq!(found.collect::<Vec<_>>(), expected);
         };

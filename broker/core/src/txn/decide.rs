@@ -15,7 +15,7 @@ use super::state::{Transaction, TxnPhase};
 use super::{MAX_PARTITIONS, TxnMachine};
 use crate::effect::ListedPartition;
 use crate::machine::LeaderContext;
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 use crate::producer::ProducerIdAndEpoch;
 
 /// What the coordinator does with a request.
@@ -94,7 +94,7 @@ impl TxnMachine {
     ) -> TxnVerdict {
         let Some(known) = self.transactions.get(&**id) else {
             // Forgetting another id would fail its producer, so the new one has to ask again.
-            if at.memory == MemoryRoom::Full {
+            if at.memory == MemoryPressure::Full {
                 return rejected(ErrorCode::CoordinatorLoadInProgress);
             }
             let Some(new_id) = unused_id else { return TxnVerdict::Reply(Reply::NeedsProducerId) };

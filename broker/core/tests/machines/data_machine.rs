@@ -12,7 +12,7 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request, Shortage};
 use highwater_core::effect::{Effect, VerificationId, Verify, WriteMarker};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Offset, Timestamp};
@@ -46,7 +46,7 @@ struct TestPartition {
     caught_up: usize,
     settings: BTreeMap<String, String>,
     expiration_ms: u64,
-    memory: MemoryRoom,
+    memory: MemoryPressure,
     /// The request that was decided last.
     token: Token,
     /// The last verification of each producer.
@@ -65,7 +65,7 @@ impl TestPartition {
             caught_up: 1,
             settings: BTreeMap::new(),
             expiration_ms: 86_400_000,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             token: Token(0),
             verifications: BTreeMap::new(),
         };

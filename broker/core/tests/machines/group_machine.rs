@@ -18,7 +18,7 @@ use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::effect::{Effect, VerificationId, WriteMarker};
 use highwater_core::group::{ConsumerHeartbeat, GroupMachine, Join, OffsetsTransaction, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Timestamp};
@@ -59,7 +59,7 @@ struct TestGroup {
     now: u64,
     tokens: u64,
     ids: u128,
-    memory: MemoryRoom,
+    memory: MemoryPressure,
     /// Whether entries are lost, as during a leadership transfer.
     loses_entries: bool,
     /// The last verification of each producer.
@@ -83,7 +83,7 @@ impl TestGroup {
             now: 0,
             tokens: 0,
             ids: 0,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             loses_entries: false,
             verifications: BTreeMap::new(),
             controller_index: Index::default(),
@@ -258,7 +258,7 @@ fn leading<'a>(
         folded,
         in_sync: 1,
         voters: 1,
-        memory: MemoryRoom::Enough,
+        memory: MemoryPressure::Enough,
         config,
         cluster,
     }
@@ -549,9 +549,9 @@ impl Script for TestGroup {
             }
             "memory" => {
                 self.memory = match command.words[..] {
-                    ["short"] => MemoryRoom::Short,
-                    ["full"] => MemoryRoom::Full,
-                    _ => MemoryRoom::Enough,
+                    ["short"] => MemoryPressure::Short,
+                    ["full"] => MemoryPressure::Full,
+                    _ => MemoryPressure::Enough,
                 };
                 format!("the state has {} bytes\n", self.machine.state_bytes())
             }

@@ -13,7 +13,7 @@ use highwater_core::controller::registration::Registration;
 use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::group::{ConsumerHeartbeat, GroupMachine, Join, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Timestamp};
 use highwater_protocol::message::consumer_group_describe_response::{Assignment, DescribedGroup};
@@ -559,7 +559,7 @@ fn leading<'a>(
         folded,
         in_sync: 1,
         voters: 1,
-        memory: MemoryRoom::Enough,
+        memory: MemoryPressure::Enough,
         config,
         cluster,
     }

@@ -7,7 +7,7 @@ use highwater_core::config::topic::{MirrorConfig, TopicConfig};
 use highwater_core::data::mirror::{Fetched, MirrorRequest, Position, Stop, StopReason};
 use highwater_core::data::{DataMachine, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
 use highwater_protocol::records::builder::BatchBuilder;
@@ -30,7 +30,7 @@ fn decide(machine: &mut DataMachine, request: MirrorRequest) -> Reply {
         folded,
         in_sync: 1,
         voters: 1,
-        memory: MemoryRoom::Enough,
+        memory: MemoryPressure::Enough,
         config,
         cluster,
     };

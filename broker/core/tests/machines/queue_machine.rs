@@ -12,7 +12,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::data::{Acks, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_core::queue::*;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
@@ -78,7 +78,7 @@ impl TestQueue {
             folded: EntryId::default(),
             in_sync: 1,
             voters: 1,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             config: &Self::config(),
             cluster: &Cluster::default(),
         };

@@ -8,7 +8,7 @@ use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::{Effect, ListedPartition, WriteMarkers};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_core::producer::ProducerIdAndEpoch;
 use highwater_core::txn::{Reply, Request, TxnMachine};
 use highwater_protocol::error_code::ErrorCode;
@@ -32,7 +32,7 @@ struct Coordinator {
     dispute_ms: i64,
     next_producer_id: i64,
     next_token: u64,
-    memory: MemoryRoom,
+    memory: MemoryPressure,
     replies: BTreeMap<Token, Reply>,
     /// Markers that have left, oldest first.
     sent: Vec<WriteMarkers>,
@@ -48,7 +48,7 @@ impl Coordinator {
             dispute_ms: 0,
             next_producer_id: 7,
             next_token: 0,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             replies: BTreeMap::new(),
             sent: Vec::new(),
         };
@@ -605,12 +605,12 @@ fn unused_ids_are_forgotten() {
 
 #[test]
 fn without_memory_only_a_new_id_waits() {
-    let mut coordinator = Coordinator { memory: MemoryRoom::Full, ..Coordinator::new() };
+    let mut coordinator = Coordinator { memory: MemoryPressure::Full, ..Coordinator::new() };
     assert_eq!(coordinator.init(None), rejected(ErrorCode::CoordinatorLoadInProgress));
 
-    coordinator.memory = MemoryRoom::Short;
+    coordinator.memory = MemoryPressure::Short;
     let first = coordinator.producer();
-    coordinator.memory = MemoryRoom::Full;
+    coordinator.memory = MemoryPressure::Full;
     assert_eq!(coordinator.producer().id, first.id);
     assert!(coordinator.machine.state_bytes() > 0);
 

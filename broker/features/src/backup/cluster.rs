@@ -35,7 +35,7 @@ const NAMED_TOPICS: usize = 10;
 impl Restore {
     /// Begins or continues the restore of a cluster. When this returns, only the partitions are still at work.
     pub async fn cluster(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
         let image = self.shell.image();
         let earlier = image.restore.source();
         match image.restore.phase() {
@@ -101,7 +101,7 @@ impl Restore {
             ));
         }
         let survey = self.survey(&topics, &after).await?;
-        self.check_room(&survey, &after).await?;
+        self.check_disk_space(&survey, &after).await?;
 
         survey.report(source, &backup.state.topics, &mut report);
         let last = if self.point.history.is_some() { &backup } else { &newest };

@@ -31,16 +31,16 @@ struct Erasure {
 impl Restore {
     /// Deletes the manifests that were written before a time, in all histories. The objects that only they named become garbage.
     pub async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
-        let turn = self.take_turn().await?;
+        let lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         let candidate = choose(self.own_topics(), image.cluster_id, name, id, "the id")?;
         let topic_id = candidate.topic.uuid();
 
         // The uploads may take long, and must not hold up a restore.
-        drop(turn);
+        drop(lock);
         let unfinished = self.renew_newest(topic_id).await;
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
 
         let mut erasure = Erasure::default();
         for cluster_id in owned_clusters(&self.shell) {

@@ -186,7 +186,7 @@ impl Restore {
 
     /// Ends the holds of a left history. Its objects are then deleted like other garbage.
     pub async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
@@ -249,7 +249,7 @@ impl Restore {
 
     /// Ends the pins of a cluster that was restored from this one.
     pub async fn unpin(&self, other: Uuid) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
         let markers = self.pins_of(other).await?;
         if markers.is_empty() {

@@ -7,6 +7,7 @@ mod ancestors;
 mod catalog;
 mod cluster;
 mod descendants;
+mod disk_space;
 mod earlier_records;
 mod erasure;
 pub(crate) mod groups;
@@ -21,7 +22,6 @@ mod objects;
 mod partitions;
 mod positions;
 mod report;
-mod room;
 mod running_members;
 mod take_over;
 mod tasks;
@@ -90,10 +90,10 @@ impl Restore {
     }
 
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
-    async fn take_turn(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
-        let turn = self.shell.backups.turn.lock().await;
+    async fn lock_restores(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
+        let lock = self.shell.backups.lock.lock().await;
         ask_controller(&self.shell, requests::no_change()).await?;
-        Ok(turn)
+        Ok(lock)
     }
 
     /// Waits until the cluster may write into its own folder. A new cluster needs a moment for that.

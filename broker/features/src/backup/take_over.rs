@@ -23,7 +23,7 @@ use super::{Rejection, Restore, bucket_failed, change_cluster, invalid};
 impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
     pub async fn take_over(&self) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
         let image = self.shell.image();
         if image.is_restoring() {
             let source = image.restore.source();

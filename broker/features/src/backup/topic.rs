@@ -43,7 +43,7 @@ impl Restore {
     /// Restores the topic that has a name, or else an id. An empty new name is the old one. When this returns, its partitions are still at
     /// work.
     pub async fn topic(&self, cluster_id: Uuid, (name, id): (&str, Uuid), new_name: &str) -> Result<Report, Rejection> {
-        let _turn = self.take_turn().await?;
+        let _lock = self.lock_restores().await?;
         let image = self.shell.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
         let mut report = Report::default();
@@ -134,7 +134,7 @@ impl Restore {
         if survey.is_empty() {
             return Err(no_backup(old_name, self.point));
         }
-        self.check_room(&survey, &after).await?;
+        self.check_disk_space(&survey, &after).await?;
         self.check_limits(&survey, &after, &topic.name).await?;
 
         let topics = std::slice::from_ref(&topic);

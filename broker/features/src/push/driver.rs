@@ -19,7 +19,7 @@ use super::answer::{Answer, Cause};
 use super::intake::{HeldQueue, ReadRecord, TakenRecords};
 use super::lanes::{Held, LaneBatch, Lanes, Pick};
 use super::limits::{
-    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_JUDGED_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_RETRY_TIME, PUSH_TAKEN_RECORDS,
+    PUSH_DRAIN_TIME, PUSH_FAILURES, PUSH_MEMORY_MS, PUSH_QUEUE_RETRY_TIME, PUSH_REJECTED_REQUESTS, PUSH_TAKEN_RECORDS,
 };
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
@@ -76,7 +76,7 @@ impl<'a> Driver<'a> {
             source,
             pacing,
             lanes: Lanes::new(&source.plan.settings),
-            kept: source.plan.resources.waiting_bytes.empty(source.plan.party),
+            kept: source.plan.resources.waiting_bytes.empty(source.plan.caller_id),
             lock: None,
             skips_backoff,
             is_forbidden: false,
@@ -168,7 +168,8 @@ impl<'a> Driver<'a> {
 
         if self.taking.is_none() && self.wants_more(time) {
             let settings = &self.source.plan.settings;
-            let records = (settings.max_records * settings.lanes).max(PUSH_TAKEN_RECORDS).min(self.lanes.room());
+            let records =
+                (settings.max_records * settings.lanes).max(PUSH_TAKEN_RECORDS).min(self.lanes.free_capacity());
             self.taking = Some(Box::pin(self.source.take(records)));
         }
 
@@ -199,9 +200,9 @@ impl<'a> Driver<'a> {
 
     /// Whether to take more records from the queue.
     fn wants_more(&self, time: Time) -> bool {
-        if self.pacing.is_in_doubt() {
+        if self.pacing.may_reject_everything() {
             // The good records may be far behind.
-            return self.lanes.room() > 0;
+            return self.lanes.free_capacity() > 0;
         }
         if self.pacing.is_probing() {
             let has_probe = self.lanes.in_flight() > 0 || self.lanes.ready_at().is_some_and(|at| at <= time.now);
@@ -353,7 +354,7 @@ impl<'a> Driver<'a> {
     fn receive_partial(&mut self, batch: LaneBatch, failed: &BTreeSet<i64>, rejected: &BTreeSet<i64>, time: Time) {
         let failure = RecordFailure { reason: NAMED_AS_FAILED, retry_after_ms: 0, is_final: false };
         if rejected.is_empty() && failed.len() == batch.records.len() {
-            self.note_judged(&batch, true, time);
+            self.note_rejected(&batch, true, time);
             return self.fail_all(batch, failure, time);
         }
 
@@ -371,7 +372,7 @@ impl<'a> Driver<'a> {
                 self.lanes.shrink_below(&batch, time.now);
                 return self.split(batch, 0);
             }
-            Cause::Size | Cause::Record => self.note_judged(&batch, false, time),
+            Cause::Size | Cause::Record => self.note_rejected(&batch, false, time),
             Cause::Unknown => self.pacing.note_failure(time.now),
             Cause::Rejected => self.pacing.note_success(),
             Cause::Unreadable => return self.conclude(batch, |_| Some(failure), time),
@@ -381,16 +382,16 @@ impl<'a> Driver<'a> {
 
     /// Notes that the endpoint has blamed all records of a request. If it names the records or has taken others lately, it is
     /// believed for longer where it has taken later ones, or where no sample can test it.
-    fn note_judged(&mut self, batch: &LaneBatch, names_records: bool, time: Time) {
+    fn note_rejected(&mut self, batch: &LaneBatch, names_records: bool, time: Time) {
         let succeeded_at = self.source.plan.succeeded_at.load(Ordering::Relaxed);
         let seems_to_work = names_records || succeeded_at > time.now - PUSH_MEMORY_MS;
         let has_taken_later = self.last_done > batch.records.last().map(|record| record.offset);
         let limit = if seems_to_work && (has_taken_later || !self.lanes.may_overtake()) {
-            PUSH_JUDGED_FAILURES
+            PUSH_REJECTED_REQUESTS
         } else {
             PUSH_FAILURES
         };
-        self.pacing.note_judged(limit, succeeded_at, time.now);
+        self.pacing.note_rejected(limit, succeeded_at, time.now);
     }
 
     /// Handles a failure that does not tell the records apart. It gives up a record only if that was alone.

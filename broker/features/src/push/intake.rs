@@ -78,7 +78,7 @@ impl HeldQueue<'_> {
 
     async fn take_available(self, max_records: usize) -> Result<Option<TakenRecords>, QueueError> {
         let max_bytes = self.wait_for_quota().await;
-        let _memory = self.plan.resources.reading.take(self.plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
+        let _memory = self.plan.resources.reading.take(self.plan.caller_id, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
 
         let limits =
             Limits { max_records, max_bytes, mode: Mode::Driver, lock: LockTime::Unlimited, has_others: false };
@@ -143,7 +143,7 @@ impl HeldQueue<'_> {
             offsets,
             keep_bytes,
             decoder: None,
-            turn_end: 0,
+            slice_end: 0,
             results: Vec::new(),
         };
         if self.plan.settings.decodes {
@@ -174,7 +174,7 @@ impl HeldQueue<'_> {
             (result, search) = if is_light {
                 work()
             } else {
-                let done = self.plan.resources.decoding.run(self.plan.party, memory, work).await;
+                let done = self.plan.resources.decoding.run(self.plan.caller_id, memory, work).await;
                 done.ok_or_else(|| failed("see the node's log"))?
             };
 
@@ -218,7 +218,7 @@ struct RecordSearch {
     keep_bytes: usize,
     decoder: Option<Decoder>,
     /// Once the decoder has written this many bytes, other subscriptions get the thread.
-    turn_end: usize,
+    slice_end: usize,
     /// The results for the first offsets.
     results: Vec<ReadRecord>,
 }
@@ -264,7 +264,7 @@ impl RecordSearch {
 
     /// Works for one turn. Returns whether there are results for all offsets up to the end of the batches.
     fn run(&mut self) -> Result<bool, RecordsError> {
-        self.turn_end = self.json_bytes() + DECODING_BYTES;
+        self.slice_end = self.json_bytes() + DECODING_BYTES;
         for batch in self.batches.clone() {
             let first = batch.header.base_offset;
             let end = batch.header.next_offset().0;
@@ -277,7 +277,7 @@ impl RecordSearch {
             let missing =
                 || if is_full { ReadRecord::Unreadable("its offset is wrong".to_owned()) } else { ReadRecord::Gone };
             match self.add_batch(&batch, missing) {
-                Ok(()) if self.json_bytes() >= self.turn_end => return Ok(false),
+                Ok(()) if self.json_bytes() >= self.slice_end => return Ok(false),
                 Ok(()) => self.fill_below(end, missing),
                 Err(error) if self.may_pass(&error) => return Err(error),
                 Err(error) => self.fill_below(end, || ReadRecord::Unreadable(error.to_string())),
@@ -296,7 +296,7 @@ impl RecordSearch {
             }
 
             let Some(offset) = self.next_offset() else { break };
-            if offset >= end || self.json_bytes() >= self.turn_end {
+            if offset >= end || self.json_bytes() >= self.slice_end {
                 break;
             }
             if offset == outline.offset {

@@ -139,7 +139,7 @@ impl<'a> Lanes<'a> {
     }
 
     /// Returns for how many more records the window has room.
-    pub(super) fn room(&self) -> usize {
+    pub(super) fn free_capacity(&self) -> usize {
         self.settings.window().saturating_sub(self.records)
     }
 
@@ -150,7 +150,7 @@ impl<'a> Lanes<'a> {
     /// Whether more records could make a batch larger, or give a lane its first.
     pub(super) fn wants_more(&self) -> bool {
         let open = if self.settings.order == Order::Key { self.settings.lanes } else { 1 };
-        self.room() > 0 && !(0..open).all(|number| self.has_full_batch(number))
+        self.free_capacity() > 0 && !(0..open).all(|number| self.has_full_batch(number))
     }
 
     fn has_full_batch(&self, number: usize) -> bool {
@@ -360,8 +360,8 @@ impl<'a> Lanes<'a> {
     }
 
     fn may_send(&self, lane: &PushLane) -> bool {
-        let has_room = self.in_flight < self.settings.lanes;
-        has_room && (lane.in_flight == 0 || self.settings.order == Order::None)
+        let has_free_lane = self.in_flight < self.settings.lanes;
+        has_free_lane && (lane.in_flight == 0 || self.settings.order == Order::None)
     }
 
     fn next_batch(&self, lane: &PushLane) -> Option<NextBatch> {
@@ -383,8 +383,11 @@ impl<'a> Lanes<'a> {
         }
 
         let is_cut = records == max_records || records < lane.waiting.len() || bytes >= self.max_bytes;
-        let is_full =
-            is_cut || first.is_undecoded || first.attempts > 0 || first.batch_limit < usize::MAX || self.room() == 0;
+        let is_full = is_cut
+            || first.is_undecoded
+            || first.attempts > 0
+            || first.batch_limit < usize::MAX
+            || self.free_capacity() == 0;
         let filled_at = if is_full { None } else { lane.waiting.iter().map(|record| self.waits_until(record)).min() };
         Some(NextBatch { records, is_full, ready_at: first.due_at.max(filled_at.unwrap_or(0)) })
     }

@@ -23,7 +23,7 @@ pub(super) const PUSH_ATTRIBUTES: usize = 32;
 pub(super) const PUSH_FAILURES: u32 = 20;
 pub(super) const PUSH_PROBE_PAUSE_MS: i64 = 30_000;
 /// Like `PUSH_FAILURES`, for requests whose records a working endpoint has judged, if no later record can be tried instead.
-pub(super) const PUSH_JUDGED_FAILURES: u32 = 300;
+pub(super) const PUSH_REJECTED_REQUESTS: u32 = 300;
 /// For how long a success shows that the endpoint works, and for how long batches stay smaller after a 413.
 pub(super) const PUSH_MEMORY_MS: i64 = 600_000;
 /// The longest Retry-After that counts.

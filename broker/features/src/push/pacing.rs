@@ -10,9 +10,9 @@
 //!    batch.
 //! 2. `failures`: the request has failed for an unknown reason, `PUSH_FAILURES` times in a row. That costs attempts, so
 //!    a probe has a single record.
-//! 3. `judged`: the endpoint has blamed the records, as often in a row as the caller allows. Either they are poison
-//!    messages, which should not slow down the good ones, or the endpoint rejects everything. The breaker is then *in
-//!    doubt*. Every second probe is a *sample*, a later record, and the back-off begins only once a probe has failed.
+//! 3. `rejected`: the endpoint has blamed the records, as often in a row as the caller allows. Either they are poison
+//!    messages, which should not slow down the good ones, or the endpoint rejects everything. To find out which,
+//!    every second probe is a *sample*, a later record. The back-off begins only once a probe has failed.
 
 use highwater_core::controller::subscriptions::Retry;
 use highwater_services::base::random;
@@ -28,15 +28,15 @@ pub(super) struct Pacing {
     outages: u32,
     resume_at: i64,
     /// Requests in a row whose records the endpoint has judged as bad, and the time of the last one.
-    judged: u32,
-    judged_at: i64,
-    /// Number of single records that have failed since `judged` grew too large, or `None` before that.
-    doubts: Option<u32>,
+    rejected: u32,
+    rejected_at: i64,
+    /// Number of single records that have failed since `rejected` grew too large, or `None` before that.
+    failed_probes: Option<u32>,
 }
 
 impl Pacing {
     pub(super) fn new(retry: Retry) -> Self {
-        Self { retry, failures: 0, outages: 0, resume_at: 0, judged: 0, judged_at: 0, doubts: None }
+        Self { retry, failures: 0, outages: 0, resume_at: 0, rejected: 0, rejected_at: 0, failed_probes: None }
     }
 
     /// Whether only one request may be in flight.
@@ -46,17 +46,17 @@ impl Pacing {
 
     /// Whether a request is likely to cost its records an attempt that they do not deserve.
     pub(super) fn fails_always(&self) -> bool {
-        self.failures >= PUSH_FAILURES || self.is_in_doubt()
+        self.failures >= PUSH_FAILURES || self.may_reject_everything()
     }
 
     /// Whether it is open if the endpoint rejects everything, or only the records at the front.
-    pub(super) fn is_in_doubt(&self) -> bool {
-        self.doubts.is_some()
+    pub(super) fn may_reject_everything(&self) -> bool {
+        self.failed_probes.is_some()
     }
 
     /// Whether a later record should be tried, to find that out. Every second request is for the front, which has to move on too.
     pub(super) fn wants_sample(&self) -> bool {
-        self.doubts.is_some_and(|doubts| doubts % 2 == 0)
+        self.failed_probes.is_some_and(|failed_probes| failed_probes % 2 == 0)
     }
 
     /// Returns the time before which no request may be sent.
@@ -68,31 +68,31 @@ impl Pacing {
     pub(super) fn note_success(&mut self) {
         self.failures = 0;
         self.outages = 0;
-        self.judged = 0;
-        self.doubts = None;
+        self.rejected = 0;
+        self.failed_probes = None;
     }
 
     /// Notes that the endpoint has judged all records of a request as bad, and doubts it after `limit` such requests.
     /// `succeeded_at` is the time of the last success in any partition.
-    pub(super) fn note_judged(&mut self, limit: u32, succeeded_at: i64, now: i64) {
+    pub(super) fn note_rejected(&mut self, limit: u32, succeeded_at: i64, now: i64) {
         // The endpoint has taken a record since its last such answer, so it does not reject everything.
-        if succeeded_at > self.judged_at {
+        if succeeded_at > self.rejected_at {
             self.note_success();
         }
-        self.judged_at = now;
+        self.rejected_at = now;
         self.failures = 0;
         self.outages = 0;
-        self.judged = self.judged.saturating_add(1);
-        if self.judged >= limit {
-            self.doubts.get_or_insert(0);
+        self.rejected = self.rejected.saturating_add(1);
+        if self.rejected >= limit {
+            self.failed_probes.get_or_insert(0);
         }
     }
 
     /// Notes that a single record has failed, and pauses if the endpoint is in doubt.
     pub(super) fn note_failed_alone(&mut self, now: i64) {
-        if let Some(doubts) = self.doubts {
-            self.doubts = Some(doubts.saturating_add(1));
-            self.pause(doubts.saturating_add(1), 0, now);
+        if let Some(failed_probes) = self.failed_probes {
+            self.failed_probes = Some(failed_probes.saturating_add(1));
+            self.pause(failed_probes.saturating_add(1), 0, now);
         }
     }
 

@@ -13,7 +13,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::heavy_tasks::HeavyTasks;
-use highwater_services::base::sharing::{Hold, Party, Pool};
+use highwater_services::base::sharing::{CallerId, Hold, Pool};
 use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
@@ -46,7 +46,7 @@ pub(super) struct Plan {
     pub(super) topic_id: Uuid,
     pub(super) owner: Arc<Session>,
     /// The owner, the host of the endpoint, and the subscription.
-    pub(super) party: Party,
+    pub(super) caller_id: CallerId,
     pub(super) resources: Arc<Resources>,
     pub(super) delivery: Arc<TopicDelivery>,
     /// When the endpoint last took a record of any partition, in monotonic ms.

@@ -88,9 +88,9 @@ impl PushAttempt<'_> {
     /// Takes a request and its memory from the budgets. A request that has to wait for them keeps no payloads meanwhile.
     async fn take_permits(&mut self) -> Option<(Permit, Permit)> {
         let resources = &self.source.plan.resources;
-        let party = self.source.plan.party;
-        if let Some(request) = resources.requests.try_take(party, 1)
-            && let Some(bytes) = resources.bytes.try_take(party, self.bytes())
+        let caller_id = self.source.plan.caller_id;
+        if let Some(request) = resources.requests.try_take(caller_id, 1)
+            && let Some(bytes) = resources.bytes.try_take(caller_id, self.bytes())
         {
             return Some((request, bytes));
         }
@@ -101,8 +101,8 @@ impl PushAttempt<'_> {
 
         let bytes = self.bytes();
         let permits = async {
-            let request = resources.requests.take(party, 1).await;
-            let memory = resources.bytes.take(party, bytes).await;
+            let request = resources.requests.take(caller_id, 1).await;
+            let memory = resources.bytes.take(caller_id, bytes).await;
             (request, memory)
         };
         tokio::select! {
@@ -126,7 +126,7 @@ impl PushAttempt<'_> {
         let offsets: Vec<i64> =
             missing.iter().map(|record| record.offset).chain(self.following.iter().copied()).collect();
         let plan = self.source.plan;
-        let _memory = plan.resources.reading.take(plan.party, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
+        let _memory = plan.resources.reading.take(plan.caller_id, PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
         let mut results = self.source.read_again(&offsets).await?.into_iter();
 
         for (record, result) in missing.into_iter().zip(&mut results) {

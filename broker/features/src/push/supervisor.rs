@@ -7,7 +7,7 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::subscriptions::Subscription;
 use highwater_node::Node;
 use highwater_services::base::owned_task::OwnedTask;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::security::Session;
 use highwater_services::shell::Shell;
@@ -169,7 +169,11 @@ impl TopicTasks {
         let settings = subscription.settings.clone().expect("settings that do not parse are an obstacle");
         self.instructions.send_replace(Instruction::Deliver(Arc::new(Plan {
             subscription: Arc::clone(subscription),
-            party: Party::new(Session::of_owner(&subscription.owner).user(), settings.url.authority(), subscription.id),
+            caller_id: CallerId::new(
+                Session::of_owner(&subscription.owner).user(),
+                settings.url.authority(),
+                subscription.id,
+            ),
             filter: settings.filter(),
             settings,
             replaced_key: subscription.replaced_key(),

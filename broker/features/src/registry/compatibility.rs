@@ -42,7 +42,7 @@ pub async fn test(
     reader.require(Operation::Describe, &submission.subject)?;
 
     let shell = reader.shell.clone();
-    parse_with(&shell, reader.party_for(&submission), move |_| {
+    parse_with(&shell, reader.caller_id_for(&submission), move |_| {
         let candidate = Candidate::parse_new(&reader, &submission)?;
         compare(&reader, &submission.subject, &candidate, scope)
     })

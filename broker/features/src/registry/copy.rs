@@ -61,7 +61,7 @@ pub(crate) async fn has_other_schema(
     let stored = import.id.and_then(|id| reader.image.registry.schema(&import.subject.context, id)).cloned();
     let Some(stored) = stored else { return Ok(None) };
     let import = import.clone();
-    parse_with(shell, reader.party_for(&import), move |_| {
+    parse_with(shell, reader.caller_id_for(&import), move |_| {
         let is_same = Candidate::parse_old(&reader, &import).is_ok_and(|parsed| parsed.matches(&stored.definition));
         Ok(if is_same { None } else { stored.holders().next().cloned() })
     })

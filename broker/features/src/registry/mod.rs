@@ -21,7 +21,7 @@ use highwater_core::controller::requests;
 use highwater_schema::Schema;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
@@ -52,20 +52,20 @@ pub async fn parsed(reader: &Reader, definition: &Arc<Definition>) -> Result<Arc
     if let Some(schema) = reader.shell.schemas.cache.get(definition) {
         return Ok(schema);
     }
-    let party = reader.party_for_stored(definition);
+    let caller_id = reader.caller_id_for_stored(definition);
     let image = Arc::clone(&reader.image);
     let definition = Arc::clone(definition);
-    parse_with(&reader.shell, party, move |shell| shell.schemas.cache.parsed(&image.registry, &definition)).await
+    parse_with(&reader.shell, caller_id, move |shell| shell.schemas.cache.parsed(&image.registry, &definition)).await
 }
 
 /// Runs work on schemas outside the threads that serve sockets.
 pub async fn parse_with<T: Send + 'static>(
     shell: &Arc<Shell>,
-    party: Party,
+    caller_id: CallerId,
     work: impl FnOnce(&Shell) -> Result<T, RegistryError> + Send + 'static,
 ) -> Result<T, RegistryError> {
     let held = Arc::clone(shell);
-    let done = shell.schemas.parsing.run(party, 0, move || work(&held)).await;
+    let done = shell.schemas.parsing.run(caller_id, 0, move || work(&held)).await;
     done.unwrap_or_else(|| Err(RegistryError::new(Code::Failed, "failed to work on the schema: see the node's log")))
 }
 

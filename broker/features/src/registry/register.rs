@@ -13,7 +13,7 @@ use super::{Reader, Submission, compatibility, parse_with, unless_stale};
 pub async fn look_up(reader: &mut Reader, submission: Submission, or_deleted: bool) -> Result<Version, RegistryError> {
     reader.catch_up().await;
     let own = reader.clone();
-    let version = parse_with(&reader.shell, reader.party_for(&submission), move |_| {
+    let version = parse_with(&reader.shell, reader.caller_id_for(&submission), move |_| {
         let subject = &submission.subject;
         own.require(Operation::Describe, subject)?;
         own.image.registry.find(subject, None, or_deleted)?;
@@ -30,8 +30,8 @@ pub async fn look_up(reader: &mut Reader, submission: Submission, or_deleted: bo
 pub async fn register(writer: &mut Writer, submission: Submission) -> Result<Version, RegistryError> {
     let submission = Arc::new(submission);
     let subject = submission.subject.clone();
-    let party = writer.reader.party_for(&submission);
-    writer.change(&subject, party, move |writer| plan(writer, &submission)).await
+    let caller_id = writer.reader.caller_id_for(&submission);
+    writer.change(&subject, caller_id, move |writer| plan(writer, &submission)).await
 }
 
 fn plan(writer: &Writer, submission: &Submission) -> Result<EditPlan<Version>, RegistryError> {

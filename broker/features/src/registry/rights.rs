@@ -12,7 +12,7 @@ use highwater_core::controller::registry::{
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_schema::frame::SchemaId;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::feature_state::schemas::sources;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
@@ -49,21 +49,21 @@ impl Reader {
     }
 
     /// Returns the identity under which the user gets a fair share of the threads for a submitted schema.
-    pub(super) fn party_for(&self, submission: &Submission) -> Party {
-        self.party(&submission.subject, &submission.text, &submission.references)
+    pub(super) fn caller_id_for(&self, submission: &Submission) -> CallerId {
+        self.caller_id(&submission.subject, &submission.text, &submission.references)
     }
 
     /// Returns the identity under which the user gets a fair share of the threads for a stored schema.
-    pub fn party_for_stored(&self, definition: &Definition) -> Party {
-        self.party(&definition.guid, &definition.text, &definition.references)
+    pub fn caller_id_for_stored(&self, definition: &Definition) -> CallerId {
+        self.caller_id(&definition.guid, &definition.text, &definition.references)
     }
 
     /// Returns the identity for fair scheduling of work on a schema. All large schemas of a user have one share, so
     /// that they leave a thread to the small ones.
-    pub(super) fn party(&self, name: impl Hash, text: &str, references: &[Reference]) -> Party {
+    pub(super) fn caller_id(&self, name: impl Hash, text: &str, references: &[Reference]) -> CallerId {
         let sources = sources::collect(&self.image.registry, references).unwrap_or_default();
         let bytes = text.len() + sources.iter().map(|source| source.text.len()).sum::<usize>();
-        Party::new(self.session.user(), bytes >= LARGE_SCHEMA_BYTES, name)
+        CallerId::new(self.session.user(), bytes >= LARGE_SCHEMA_BYTES, name)
     }
 
     /// Reads the registry from the newest metadata image, after trying to catch up with all commits before the call.

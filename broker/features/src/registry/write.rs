@@ -10,7 +10,7 @@ use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::events::Event;
 use highwater_services::security::EventKind;
 use highwater_services::shell::Shell;
@@ -57,8 +57,8 @@ impl Writer {
         choose: impl Fn(&Registry, &SubjectName) -> Result<Deletion, RegistryError> + Send + Sync + 'static,
     ) -> Result<Vec<i32>, RegistryError> {
         let name = subject.clone();
-        let party = self.reader.party(subject, "", &[]);
-        self.change(subject, party, move |writer| {
+        let caller_id = self.reader.caller_id(subject, "", &[]);
+        self.change(subject, caller_id, move |writer| {
             writer.reader.require(Operation::Delete, &name)?;
             let deletion = choose(&writer.reader.image.registry, &name)?;
             let numbers = deletion.numbers.clone();
@@ -89,8 +89,8 @@ impl Writer {
         change: impl Fn(SubjectSettings) -> Result<SubjectSettings, RegistryError> + Send + Sync + 'static,
     ) -> Result<SubjectSettings, RegistryError> {
         let name = subject.clone();
-        let party = self.reader.party(subject, "", &[]);
-        self.change(subject, party, move |writer| {
+        let caller_id = self.reader.caller_id(subject, "", &[]);
+        self.change(subject, caller_id, move |writer| {
             let reader = &writer.reader;
             if name.is_context() {
                 reader.require_cluster()?
@@ -123,7 +123,7 @@ impl Writer {
     pub(super) async fn change<T: Send + 'static>(
         &mut self,
         subject: &SubjectName,
-        party: Party,
+        caller_id: CallerId,
         plan: impl Fn(&Self) -> Result<EditPlan<T>, RegistryError> + Send + Sync + 'static,
     ) -> Result<T, RegistryError> {
         let shell = Arc::clone(&self.reader.shell);
@@ -142,7 +142,7 @@ impl Writer {
             self.reader.image = shell.image();
             let writer = self.clone();
             let plan = Arc::clone(&plan);
-            let (edit, detail, answer) = match parse_with(&shell, party, move |_| plan(&writer)).await {
+            let (edit, detail, answer) = match parse_with(&shell, caller_id, move |_| plan(&writer)).await {
                 Ok(EditPlan::Done(answer)) => return Ok(answer),
                 _ if !self.reader.is_current => return Err(no_controller()),
                 Ok(EditPlan::Edit { edit, detail, answer }) => (edit, detail, answer),

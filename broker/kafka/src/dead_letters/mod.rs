@@ -142,7 +142,7 @@ impl DeadLetterWriter {
         settings: &DeadLetterSettings,
         pacing: &LetterPacing<'_>,
     ) -> Result<(), String> {
-        let _write = self.writes.take(queue.party.with_user(pacing.user()), 1).await;
+        let _write = self.writes.take(queue.caller_id.with_user(pacing.user()), 1).await;
         let destination = self.destinations.get(queue, settings).await?;
         let copies = record::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
 

@@ -53,7 +53,7 @@ pub(super) async fn read_copies(
 
         let limit = queue.config().max_decompressed_bytes;
         let memory = QUEUE_DECODE_BYTES + batch.as_ref().map_or(0, |batch| window_bytes(&batch.bytes));
-        let decoded = shell.heavy.run(queue.party, memory, move || find(batch, &in_batch, limit)).await;
+        let decoded = shell.heavy.run(queue.caller_id, memory, move || find(batch, &in_batch, limit)).await;
         let found = decoded.ok_or("the node failed to decode a batch: see its log")?;
         let found = found.map_err(|error| error.to_string())?;
 

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use highwater_core::controller::FreeMemory;
 use highwater_core::delayed_budget::DelayedBudget;
-use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
+use highwater_core::memory::{MemoryPressure, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
 use highwater_protocol::records::memory::{ReservedMemory, UNRESERVED_BYTES, reserve};
 use parking_lot::{Mutex, RwLock};
@@ -25,7 +25,7 @@ pub struct StateUse {
     /// The size at which new clients have to wait, if nothing else changes.
     pub max_bytes: usize,
     /// How much memory is left for this kind of state, which decides whether new clients have to wait.
-    pub room: MemoryRoom,
+    pub pressure: MemoryPressure,
 }
 
 /// The memory that grows with the number of segments on a node, including those in the bucket.
@@ -127,25 +127,25 @@ impl StateMemory {
         let short_bytes = memory.max_state_bytes(bytes, self.state_bytes());
         let max_bytes = short_bytes + memory.reserve_bytes();
 
-        let room = if bytes >= max_bytes {
-            MemoryRoom::Full
+        let pressure = if bytes >= max_bytes {
+            MemoryPressure::Full
         } else if bytes >= short_bytes {
-            MemoryRoom::Short
+            MemoryPressure::Short
         } else {
-            MemoryRoom::Enough
+            MemoryPressure::Enough
         };
-        StateUse { bytes, max_bytes, room }
+        StateUse { bytes, max_bytes, pressure }
     }
 
     /// Returns the least room of this node and of some of its peers.
-    pub(crate) fn least_room(&self, kind: StateKind, counts: impl Fn(i32) -> bool) -> MemoryRoom {
-        let mut room = self.use_of(kind).room;
+    pub(crate) fn worst_pressure(&self, kind: StateKind, counts: impl Fn(i32) -> bool) -> MemoryPressure {
+        let mut pressure = self.use_of(kind).pressure;
         if self.is_any_peer_short.load(Ordering::Relaxed) {
             for (_, report) in self.peers.read().iter().filter(|(node_id, _)| counts(**node_id)) {
-                room = room.max(report.rooms().nth(kind as usize).unwrap_or(MemoryRoom::Enough));
+                pressure = pressure.max(report.pressures().nth(kind as usize).unwrap_or(MemoryPressure::Enough));
             }
         }
-        room
+        pressure
     }
 
     /// Reserves the working memory of a request on this node, if the peers that get its entry have as much free.
@@ -238,16 +238,16 @@ impl StateMemory {
 
     /// Returns what the next heartbeat says.
     pub(crate) fn report(&self) -> MemoryReport {
-        let rooms = StateKind::ALL.map(|kind| self.use_of(kind).room);
-        let is_short = rooms.iter().any(|room| *room != MemoryRoom::Enough);
-        let rooms = if is_short { rooms.map(i32::from).to_vec() } else { Vec::new() };
+        let pressures = StateKind::ALL.map(|kind| self.use_of(kind).pressure);
+        let is_short = pressures.iter().any(|pressure| *pressure != MemoryPressure::Enough);
+        let pressures = if is_short { pressures.map(i32::from).to_vec() } else { Vec::new() };
 
         // A total, because a new topic takes its memory only some time after the controller has created it.
         let memory = self.current();
         let max_replicas = self.measured.replicas.load(Ordering::Relaxed) + memory.free_for_state() / REPLICA_BYTES;
         MemoryReport {
             bytes: memory.limit_bytes as u64,
-            rooms,
+            pressures,
             free_bytes: Some(memory.free_for_state() as u64),
             max_replicas: Some(max_replicas.max(memory.reserve_bytes() / REPLICA_BYTES) as u64),
             has_too_many_segments: self.segment_use().is_full(),
@@ -272,7 +272,7 @@ impl StateMemory {
     fn change_peers(&self, change: impl FnOnce(&mut BTreeMap<i32, MemoryReport>)) {
         let mut peers = self.peers.write();
         change(&mut peers);
-        self.is_any_peer_short.store(peers.values().any(|report| !report.rooms.is_empty()), Ordering::Relaxed);
+        self.is_any_peer_short.store(peers.values().any(|report| !report.pressures.is_empty()), Ordering::Relaxed);
     }
 
     fn state_bytes(&self) -> usize {
@@ -301,16 +301,16 @@ impl StateAccount {
 
     /// Returns the room for this replica. It always has a small share, so that the clients of one topic cannot lock out
     /// all others.
-    pub(crate) fn room(&self, has_replica: impl Fn(i32) -> bool) -> MemoryRoom {
+    pub(crate) fn pressure(&self, has_replica: impl Fn(i32) -> bool) -> MemoryPressure {
         let memory = self.memory.current();
-        if self.bytes > memory.reserve_bytes() && !memory.has_room_for_snapshot(self.bytes) {
-            return MemoryRoom::Full;
+        if self.bytes > memory.reserve_bytes() && !memory.snapshot_fits(self.bytes) {
+            return MemoryPressure::Full;
         }
 
         let replicas = self.memory.total(self.kind).replicas.load(Ordering::Relaxed);
-        match self.memory.least_room(self.kind, has_replica) {
-            MemoryRoom::Full if self.bytes < self.memory.least_reserve_bytes() / replicas => MemoryRoom::Short,
-            room => room,
+        match self.memory.worst_pressure(self.kind, has_replica) {
+            MemoryPressure::Full if self.bytes < self.memory.least_reserve_bytes() / replicas => MemoryPressure::Short,
+            pressure => pressure,
         }
     }
 }

@@ -16,7 +16,7 @@ pub(super) fn known_faults(
     send_only_nodes: &SendOnlyNodes,
     other_clusters: &OtherClusters,
 ) -> BTreeSet<NodeFault> {
-    let mut faults: BTreeSet<NodeFault> = send_only_nodes.all().into_iter().map(NodeFault::Deaf).collect();
+    let mut faults: BTreeSet<NodeFault> = send_only_nodes.all().into_iter().map(NodeFault::ReceivesNothing).collect();
     if self_check.is_isolated() {
         faults.insert(NodeFault::Isolated(local.node_id()));
     }

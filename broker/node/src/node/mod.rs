@@ -119,7 +119,7 @@ use crate::node::hosting::new_partitions::NewPartitions;
 use crate::node::hosting::reconcile::{self, Reconciler, RecoveredLogs};
 use crate::node::hosting::transfer;
 use crate::node::joining::directory_check::{self, ProgressSaves};
-use crate::node::joining::journal_place::check_journal_place;
+use crate::node::joining::journal_location::check_journal_location;
 use crate::node::joining::other_clusters::{self, OtherClusters};
 use crate::node::joining::recover_cluster::finish_rejoin;
 use crate::node::joining::registration::{self, Registrar};
@@ -224,7 +224,7 @@ impl Node {
             return Err(NodeError::Identity(refusal));
         }
 
-        check_journal_place(disk.as_ref(), &options)?;
+        check_journal_location(disk.as_ref(), &options)?;
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
         let mut opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
         if options.storage.journal_dir.is_some() {
@@ -1127,7 +1127,7 @@ impl Node {
 
     /// Whether a node is demoted: its disk or its links are slow or broken, or were so lately, so other nodes should
     /// lead in its place.
-    pub fn is_set_aside(&self, node_id: i32) -> bool {
+    pub fn is_demoted(&self, node_id: i32) -> bool {
         self.local.is_demoted(node_id)
     }
 
@@ -1302,7 +1302,7 @@ impl Node {
     }
 
     /// Returns why a partition that is led here has no space for records, if it has none.
-    pub fn why_no_room(&self, key: &ReplicaKey) -> Option<String> {
+    pub fn why_no_space(&self, key: &ReplicaKey) -> Option<String> {
         full_disks::why_no_space(&self.local, key)
     }
 

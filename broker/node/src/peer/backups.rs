@@ -52,7 +52,7 @@ pub struct TaskResponse {
     pub partitions: Vec<TaskReport>,
     /// The bytes that restores may still write to the node's disk.
     #[prost(uint64, tag = "2")]
-    pub room_bytes: u64,
+    pub free_bytes: u64,
 }
 
 /// How far a task is in one partition.

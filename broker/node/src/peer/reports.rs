@@ -1,7 +1,7 @@
 //! What heartbeats say about the state of a node and of its links.
 
 use bytes::Bytes;
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use prost::Message;
 
 /// What a node's heartbeats say about its disk, its links and its memory. Release 0.3 uses tag 1.
@@ -96,7 +96,7 @@ pub struct MemoryReport {
     pub(crate) bytes: u64,
     /// The room for each kind of state, by its number. Empty if all have enough.
     #[prost(enumeration = "MemoryRoom", repeated, tag = "2")]
-    pub(crate) rooms: Vec<i32>,
+    pub(crate) pressures: Vec<i32>,
     /// What is left for partitions, ACLs and the like. Release 0.4 sends neither this nor the next field.
     #[prost(uint64, optional, tag = "3")]
     pub(crate) free_bytes: Option<u64>,

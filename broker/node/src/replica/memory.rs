@@ -1,7 +1,7 @@
 //! Counts the state of a machine in the node's memory, and reserves memory for requests that need much of it.
 
 use highwater_core::machine::Machine;
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_protocol::ids::Monotonic;
 use highwater_protocol::records::memory::ReservedMemory;
 
@@ -31,9 +31,9 @@ impl<M: Machine> Inner<M> {
     }
 
     /// Returns the least room for more state on the nodes of all replicas.
-    pub(super) fn memory_room(&self) -> MemoryRoom {
-        let Some(account) = &self.state_account else { return MemoryRoom::Enough };
-        account.room(|node_id| self.has_replica_on(node_id))
+    pub(super) fn memory_pressure(&self) -> MemoryPressure {
+        let Some(account) = &self.state_account else { return MemoryPressure::Enough };
+        account.pressure(|node_id| self.has_replica_on(node_id))
     }
 
     pub(super) fn has_replica_on(&self, node_id: i32) -> bool {

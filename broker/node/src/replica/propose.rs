@@ -436,7 +436,7 @@ impl<M: Machine> Inner<M> {
             folded: self.folded,
             in_sync: self.in_sync_voters(),
             voters,
-            memory: self.memory_room(),
+            memory: self.memory_pressure(),
             config,
             cluster,
         }

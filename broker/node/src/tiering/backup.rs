@@ -34,7 +34,7 @@ pub(super) struct Backups {
     /// The next round must not continue the last round's pieces: the disk has other batches, or a piece is gone.
     is_broken: bool,
     /// The object of a row was missing from a listing, and no verification has started since.
-    pub(super) doubts_rows: bool,
+    pub(super) needs_row_check: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
     /// The time up to which the finished uploads have all records, until a manifest records it.
@@ -194,7 +194,7 @@ impl Backups {
         for piece in &gone {
             self.note_bad_piece(piece);
         }
-        self.doubts_rows |= leader.manifest().rows().iter().any(|row| !listing.has(row));
+        self.needs_row_check |= leader.manifest().rows().iter().any(|row| !listing.has(row));
     }
 
     /// Has all pieces uploaded again at once. Until then, the partition counts as having no backup.

@@ -49,7 +49,7 @@ pub(super) struct Shared {
     pub(super) clock: Cell<Clock>,
     pub(super) config: Cell<RemoteConfig>,
     /// A job has failed, so `owner` is read early: that tells whether the whole bucket does.
-    pub(super) doubts_bucket: Cell<bool>,
+    pub(super) needs_owner_check: Cell<bool>,
     /// Counts the times that the bucket has come back. Back-offs from before that are void.
     pub(super) recoveries: Cell<u64>,
     calls: RefCell<Vec<Call>>,
@@ -62,7 +62,7 @@ impl Shared {
         Self {
             clock: Cell::default(),
             config: Cell::new(config),
-            doubts_bucket: Cell::default(),
+            needs_owner_check: Cell::default(),
             recoveries: Cell::default(),
             calls: RefCell::default(),
             large_uploads: Cell::default(),

@@ -181,7 +181,7 @@ impl LedPartition {
             Err(JobError::Interrupted) => back_off_ms(1),
             Err(error) => {
                 job.log_failure(self.leader.replica.key(), &error);
-                job.shared.doubts_bucket.set(true);
+                job.shared.needs_owner_check.set(true);
                 self.status.failure = Some(error.to_string());
                 back_off_ms(self.failures)
             }
@@ -192,7 +192,7 @@ impl LedPartition {
     }
 
     fn is_verification_due(&self, job: &Job) -> bool {
-        self.backups.doubts_rows || self.losses.is_check_due(job)
+        self.backups.needs_row_check || self.losses.is_check_due(job)
     }
 
     /// Uploads at most one new object and one renewed piece, so that partitions take turns.

@@ -68,7 +68,7 @@ impl FileJob {
         let done = if self.unchecked.is_empty() { self.upload_one(job).await } else { self.check(job).await };
         if let Err(error @ (JobError::Bucket(_) | JobError::Stuck(_))) = &done {
             job.log_failure(self.replica.key(), error);
-            job.shared.doubts_bucket.set(true);
+            job.shared.needs_owner_check.set(true);
         }
         done.is_ok()
     }

@@ -13,7 +13,7 @@ use super::files::{OWNER, cluster_key, seal, unseal};
 use super::holds::Marker;
 use super::job::{Job, JobError, back_off_ms};
 use crate::base::bucket::{Bucket, BucketError};
-use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
+use crate::limits::{OWNER_RETRY_MAX_MS, OWNER_ROTATION_MS};
 use crate::node::bucket::tiering_status::{BucketStatus, Ownership};
 
 /// The content of the object `owner`, which says which cluster owns the folder in the bucket.
@@ -50,7 +50,7 @@ pub(super) struct OwnerChecks {
     checked_at: Monotonic,
     pause_ms: u64,
     /// The checks in a row that have not found the folder to be ours.
-    doubts: u32,
+    failed_checks: u32,
     /// The owner in the image at the last check.
     seen_owner: Option<Owner>,
     /// The origins in that image.
@@ -69,7 +69,8 @@ impl OwnerChecks {
     pub(super) fn is_due(&self, job: &Job) -> bool {
         let bucket = &job.node.image().bucket;
         let now = job.clock().now;
-        let pause_ms = if job.shared.doubts_bucket.get() { self.pause_ms.min(back_off_ms(1)) } else { self.pause_ms };
+        let pause_ms =
+            if job.shared.needs_owner_check.get() { self.pause_ms.min(back_off_ms(1)) } else { self.pause_ms };
         self.checked_at.after_ms(pause_ms) <= now
             || self.seen_owner != bucket.owner
             || self.seen_origins != bucket.origins
@@ -79,7 +80,7 @@ impl OwnerChecks {
         let image = job.node.image();
         self.seen_owner = image.bucket.owner.clone();
         self.seen_origins = image.bucket.origins.clone();
-        job.shared.doubts_bucket.set(false);
+        job.shared.needs_owner_check.set(false);
 
         let before = job.node.bucket_status();
         let mut status = match self.check(job).await {
@@ -92,20 +93,20 @@ impl OwnerChecks {
         };
 
         let is_fine = status.ownership == Ownership::Ours && status.failure.is_none();
-        if is_fine && self.doubts > 0 {
+        if is_fine && self.failed_checks > 0 {
             job.shared.recoveries.update(|count| count + 1);
         }
-        self.doubts = if is_fine { 0 } else { self.doubts + 1 };
+        self.failed_checks = if is_fine { 0 } else { self.failed_checks + 1 };
         self.checked_at = job.clock().now;
         self.pause_ms = rotation_ms(job) / 2;
         if !is_fine {
-            self.pause_ms = back_off_ms(self.doubts).min(OWNER_DOUBT_MS);
+            self.pause_ms = back_off_ms(self.failed_checks).min(OWNER_RETRY_MAX_MS);
         }
-        // The first doubt may come from an image that is a moment behind. It stops the jobs, and alarms nobody.
-        if self.doubts == 1 && status.failure.is_none() {
+        // The first failed check may come from an image that is a moment behind. It stops the jobs, and alarms nobody.
+        if self.failed_checks == 1 && status.failure.is_none() {
             status.ownership = Ownership::Unknown;
         }
-        if self.doubts == 3 && status.failure.is_none() {
+        if self.failed_checks == 3 && status.failure.is_none() {
             log_foreign(job, status.ownership);
         }
         job.node.tiering_status().set_bucket(status);
@@ -190,7 +191,7 @@ pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
     if is_ours(job, read(job, job.cluster_id()).await?) {
         return Ok(());
     }
-    job.shared.doubts_bucket.set(true);
+    job.shared.needs_owner_check.set(true);
     Err(JobError::Interrupted)
 }
 

@@ -160,7 +160,7 @@ async fn copy_records(
 }
 
 async fn append(job: &Job, leader: &LeadingReplica, batches: Vec<BytesMut>) -> Result<(), JobError> {
-    if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
+    if let Some(reason) = job.node.why_no_space(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
     check_free_space(job, leader, batches.iter().map(|batch| batch.len() as u64).sum()).await?;
@@ -173,7 +173,7 @@ async fn check_free_space(job: &Job, leader: &LeadingReplica, bytes: u64) -> Res
     let partition = image.partition(leader.folder.topic_id, leader.folder.partition).ok_or(JobError::Interrupted)?;
     for node_id in partition.nodes().filter(|node_id| job.node.is_alive(*node_id)) {
         let reply = job.call(move |node, _, outbox| node.ask_for_task(node_id, TaskRequest::default(), outbox)).await;
-        if reply.await.is_ok_and(|answer| answer.room_bytes < bytes) {
+        if reply.await.is_ok_and(|answer| answer.free_bytes < bytes) {
             return Err(JobError::Stuck(format!(
                 "the disk of node {node_id} is nearly full, and the rest is left to producers: free space there"
             )));

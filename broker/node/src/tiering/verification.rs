@@ -99,7 +99,7 @@ impl Verification {
                 checked => checked?,
             }
         }
-        backups.doubts_rows = false;
+        backups.needs_row_check = false;
         losses.plan_next_check(job);
         Ok(verification)
     }

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::budget::Budget;
 use super::limits::BROAD_RESPONSE_BYTES;
-use super::sharing::{Hold, Party, Permit, Pool};
+use super::sharing::{CallerId, Hold, Permit, Pool};
 
 /// A request for about this many topics, groups or resources, or more, is queued and run outside the socket threads.
 pub const BROAD: usize = 200;
@@ -53,26 +53,26 @@ impl BroadRequests {
 
     /// Runs the work once no other broad request is running. The work gets a memory permit for its response, and has to
     /// resize it.
-    pub async fn run<T>(&self, party: Party, work: impl FnOnce(Permit) -> T) -> T {
-        let (_thread, memory) = self.acquire(&self.thread, party).await;
+    pub async fn run<T>(&self, caller_id: CallerId, work: impl FnOnce(Permit) -> T) -> T {
+        let (_thread, memory) = self.acquire(&self.thread, caller_id).await;
         tokio::task::block_in_place(|| work(memory))
     }
 
     /// Runs work that collects a list from all coordinators, once no other such work is running.
-    pub async fn run_listing<F: Future>(&self, party: Party, work: impl FnOnce(Permit) -> F) -> F::Output {
-        let (_listing, memory) = self.acquire(&self.listing, party).await;
+    pub async fn run_listing<F: Future>(&self, caller_id: CallerId, work: impl FnOnce(Permit) -> F) -> F::Output {
+        let (_listing, memory) = self.acquire(&self.listing, caller_id).await;
         work(memory).await
     }
 
     /// Returns a response that is computed after this call, and shared with equal requests.
     pub async fn run_shared(
         &self,
-        party: Party,
+        caller_id: CallerId,
         question: SharedRequest,
         answer: impl FnOnce() -> Bytes,
     ) -> (Bytes, Permit) {
         let awaited = self.awaited_response(&question);
-        let (_thread, mut memory) = self.acquire(&self.thread, party).await;
+        let (_thread, mut memory) = self.acquire(&self.thread, caller_id).await;
         let response = awaited.get_or_init(|| {
             // Later requests may follow a change that this response misses, so they get a new one.
             self.shared_responses.lock().remove(&question);
@@ -97,14 +97,14 @@ impl BroadRequests {
     }
 
     /// Waits for a slot and for response memory, and never holds the slot while it waits for the memory.
-    async fn acquire(&self, slots: &Arc<Pool>, party: Party) -> (Permit, Permit) {
+    async fn acquire(&self, slots: &Arc<Pool>, caller_id: CallerId) -> (Permit, Permit) {
         loop {
-            let slot = slots.take(party, 1).await;
-            if let Some(memory) = self.memory.try_take(party, BROAD_RESPONSE_BYTES) {
+            let slot = slots.take(caller_id, 1).await;
+            if let Some(memory) = self.memory.try_take(caller_id, BROAD_RESPONSE_BYTES) {
                 return (slot, memory);
             }
             drop(slot);
-            drop(self.memory.take(party, BROAD_RESPONSE_BYTES).await);
+            drop(self.memory.take(caller_id, BROAD_RESPONSE_BYTES).await);
         }
     }
 }
@@ -130,17 +130,19 @@ mod tests {
     async fn equal_requests_share_a_response_that_is_never_older_than_they_are() {
         let requests = Arc::new(BroadRequests::new(&Budget::new(None, std::time::Duration::ZERO)));
         let made = Arc::new(AtomicUsize::new(0));
-        let party = Party::new("ann", (), ());
+        let caller_id = CallerId::new("ann", (), ());
         let ask = |made: Arc<AtomicUsize>| {
             let requests = Arc::clone(&requests);
             async move {
                 requests
-                    .run_shared(party, QUESTION, || Bytes::from((made.fetch_add(1, Ordering::SeqCst) + 1).to_string()))
+                    .run_shared(caller_id, QUESTION, || {
+                        Bytes::from((made.fetch_add(1, Ordering::SeqCst) + 1).to_string())
+                    })
                     .await
                     .0
             }
         };
-        let busy = requests.thread.take(party, 1).await;
+        let busy = requests.thread.take(caller_id, 1).await;
         let mut together: Vec<_> = (0..500).map(|_| Box::pin(ask(Arc::clone(&made)))).collect();
         for one in &mut together {
             assert!(futures_util::poll!(one.as_mut()).is_pending());
@@ -155,12 +157,12 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn requests_for_other_topics_get_their_own_response_and_leave_nothing_behind() {
         let requests = BroadRequests::new(&Budget::new(None, std::time::Duration::ZERO));
-        let party = Party::new("ann", (), ());
+        let caller_id = CallerId::new("ann", (), ());
         let ask = |name: &'static str| {
             let question = SharedRequest { topics: Some(vec![(Some(name.to_owned()), Uuid::nil())]), ..QUESTION };
-            Box::pin(requests.run_shared(party, question, move || Bytes::from(name)))
+            Box::pin(requests.run_shared(caller_id, question, move || Bytes::from(name)))
         };
-        let busy = requests.thread.take(party, 1).await;
+        let busy = requests.thread.take(caller_id, 1).await;
         assert!(futures_util::poll!(ask("abandoned")).is_pending());
         let mut orders = ask("orders");
         assert!(futures_util::poll!(&mut orders).is_pending());

@@ -7,7 +7,7 @@ use std::path::Path;
 use highwater_node::IDENTITY_FILE;
 use highwater_storage::disk::Disk;
 use highwater_storage::disk::os::{DirectoryLock, OsDisk, is_in_memory};
-use highwater_storage::journal::place::Place;
+use highwater_storage::journal::location::JournalLocation;
 
 use super::permissions::{make_private, warn_of_open_directory};
 
@@ -29,19 +29,19 @@ pub fn lock_directories(root: &Path, journal_dir: Option<&Path>) -> io::Result<V
         locks.push(DirectoryLock::take_as(&home, "journal directory")?);
     }
 
-    let place = Place::find(&OsDisk, root, journal_dir).map_err(io::Error::other)?;
-    let configured = journal_dir.and_then(|dir| place.outside(&OsDisk, dir));
+    let location = JournalLocation::find(&OsDisk, root, journal_dir).map_err(io::Error::other)?;
+    let configured = journal_dir.and_then(|dir| location.outside(&OsDisk, dir));
     if let Some(dir) = &configured {
         check_journal_dir(root, dir)?;
-        place.check_no_journal_waits(&OsDisk, dir).map_err(io::Error::other)?;
+        location.check_no_journal_waits(&OsDisk, dir).map_err(io::Error::other)?;
     }
 
-    for dir in place.other_dir().into_iter().chain(configured.as_deref()).collect::<BTreeSet<_>>() {
+    for dir in location.other_dir().into_iter().chain(configured.as_deref()).collect::<BTreeSet<_>>() {
         locks.push(DirectoryLock::take_as(dir, "journal directory")?);
     }
 
-    let journal = place.dir();
-    let is_elsewhere = place.other_dir().is_some() || journal.is_symlink();
+    let journal = location.dir();
+    let is_elsewhere = location.other_dir().is_some() || journal.is_symlink();
     let outside = (is_elsewhere && journal.is_dir()).then_some(journal.as_path());
     for dir in [root].into_iter().chain(outside) {
         if let Err(error) = make_private(dir) {

@@ -6,7 +6,7 @@ use highwater_protocol::records::memory;
 
 use super::budget::Budget;
 use super::memory::reserve;
-use super::sharing::{Hold, Party, Pool};
+use super::sharing::{CallerId, Hold, Pool};
 
 /// Limits how many tasks run at a time, and how much memory they use.
 pub struct HeavyTasks {
@@ -24,25 +24,25 @@ impl HeavyTasks {
     /// Runs the work once the caller gets a thread and `bytes` of memory. Returns `None` if it panicked.
     pub async fn run<T: Send + 'static>(
         &self,
-        party: Party,
+        caller_id: CallerId,
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
-        self.run_with_window(party, bytes, 0, work).await
+        self.run_with_window(caller_id, bytes, 0, work).await
     }
 
     /// Like [`Self::run`], for work that also needs the window of a zstd frame. The window counts in the memory pool,
     /// so that large ones run one after another. The decoder reserves it as it fills.
     pub async fn run_with_window<T: Send + 'static>(
         &self,
-        party: Party,
+        caller_id: CallerId,
         bytes: usize,
         window_bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         // The thread comes first, so that work in the line holds no memory.
-        let thread = self.threads.take(party, 1).await;
-        let mut memory = self.memory.take(party, bytes + window_bytes).await;
+        let thread = self.threads.take(caller_id, 1).await;
+        let mut memory = self.memory.take(caller_id, bytes + window_bytes).await;
         memory.set_filled(window_bytes);
 
         // The work goes on if its caller stops waiting, so it holds the permits itself.

@@ -22,6 +22,7 @@ pub mod limits;
 pub mod links;
 pub mod memory;
 pub mod meters;
+pub mod named_locks;
 pub mod notifiers;
 pub mod owned_task;
 pub mod page;
@@ -31,7 +32,6 @@ pub mod sharing;
 pub mod sockets;
 pub mod stopwatch;
 pub mod traffic;
-pub mod turns;
 pub mod workers;
 
 pub fn random() -> u64 {

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 pub struct Backups {
     pub status: Mutex<BackupStatus>,
     /// Serializes restores, so that only one at a time writes plans.
-    pub turn: tokio::sync::Mutex<()>,
+    pub lock: tokio::sync::Mutex<()>,
     pub kept: tokio::sync::Mutex<KeptWarnings>,
 }
 

@@ -59,7 +59,7 @@ impl<'a> DiskClaim<'a> {
         deadline: Instant,
     ) -> Result<DiskReservation, NoDisk> {
         // One measurement renews the credit for all that wait.
-        let _guard = shell.disk_turns.take(&limit.prefix).await;
+        let _guard = shell.disk_locks.take(&limit.prefix).await;
         let account = shell.node.disk_account(limit);
         let most_bytes = || if self.has_only_tombstones { account.tombstone_limit_bytes() } else { limit.bytes };
         loop {

@@ -34,7 +34,7 @@ use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::notifiers::Notifiers;
-use crate::base::sharing::{Hold, Party, Pool, Pools};
+use crate::base::sharing::{CallerId, Hold, Pool, Pools};
 use crate::read::Reads;
 use crate::read::remote::DownloadSignal;
 
@@ -88,8 +88,8 @@ impl Queues {
 
     /// Lets other work run before a task scans more queues. Yielding alone is not enough: a thousand such tasks would
     /// each run between two steps of any other request.
-    pub async fn wait_for_next_looks(&self, party: Party) {
-        let _permit = self.looks.take(party, 1).await;
+    pub async fn wait_for_next_looks(&self, caller_id: CallerId) {
+        let _permit = self.looks.take(caller_id, 1).await;
         tokio::task::yield_now().await;
     }
 
@@ -116,7 +116,7 @@ pub struct Queue {
     pub id: Arc<QueueId>,
     origin: Origin,
     /// The identity under which this queue gets its fair share of reads and threads.
-    pub party: Party,
+    pub caller_id: CallerId,
     /// Set if the last attempt to take records found that they are still being downloaded from the bucket.
     download: Arc<Mutex<Option<DownloadSignal>>>,
 }
@@ -146,13 +146,13 @@ impl Queue {
     ) -> Result<Self, QueueError> {
         let replica = queues.services.node.data(topic_id, partition).ok_or_else(not_leader)?;
         let id = Arc::new(QueueId { group: group.to_owned(), topic_id, partition });
-        let party = Party::new("", group, topic_id);
-        Ok(Self { queues: Arc::clone(queues), replica, id, origin, party, download: Arc::default() })
+        let caller_id = CallerId::new("", group, topic_id);
+        Ok(Self { queues: Arc::clone(queues), replica, id, origin, caller_id, download: Arc::default() })
     }
 
     /// Counts the work of this queue against a user's fair share.
     pub fn for_user(self, user: &str) -> Self {
-        Self { party: self.party.with_user(user), ..self }
+        Self { caller_id: self.caller_id.with_user(user), ..self }
     }
 
     /// Returns the name of the topic.

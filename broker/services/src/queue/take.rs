@@ -77,16 +77,17 @@ impl Queue {
 
             let readable_end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
             let end = readable_end.max(wanted.offsets.end);
-            let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, limits.max_bytes) {
-                Ok(slice) => slice,
-                Err(Unread::Failed(code)) => return Err(unreadable(code)),
-                Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
-                // The caller may have other queues, which must not wait for the bucket.
-                Err(Unread::Later(change)) => {
-                    *self.download.lock() = Some(change);
-                    return Ok(Found::Nothing);
-                }
-            };
+            let slice =
+                match self.reads().find_wanted(self.caller_id, &self.partition(), &wanted, end, limits.max_bytes) {
+                    Ok(slice) => slice,
+                    Err(Unread::Failed(code)) => return Err(unreadable(code)),
+                    Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
+                    // The caller may have other queues, which must not wait for the bucket.
+                    Err(Unread::Later(change)) => {
+                        *self.download.lock() = Some(change);
+                        return Ok(Found::Nothing);
+                    }
+                };
             if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length() > limits.max_bytes) {
                 return Ok(Found::Nothing);
             }
@@ -126,7 +127,7 @@ impl Queue {
             QueueReply::Nothing => Ok(Found::Nothing),
             QueueReply::FindStart(time) => {
                 let offsets = view.log_start..view.high_watermark;
-                let search = self.reads().find_timestamp(self.party, &self.partition(), offsets, time).await;
+                let search = self.reads().find_timestamp(self.caller_id, &self.partition(), offsets, time).await;
                 let start = match search.map_err(unreadable)? {
                     Some(record) => record.offset,
                     None => view.last_stable_offset,
@@ -142,7 +143,7 @@ impl Queue {
     pub async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
-        let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, max_bytes) {
+        let slice = match self.reads().find_wanted(self.caller_id, &self.partition(), &wanted, end, max_bytes) {
             Ok(Some(Records::Local(slice))) => slice,
             Ok(None) => return Ok(0),
             Ok(Some(Records::Remote(_))) | Err(Unread::Later(_)) => return Ok(max_bytes),
@@ -162,7 +163,7 @@ impl Queue {
         let search = retry_until_read(|| {
             let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
             let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);
-            self.reads().find(self.party, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
+            self.reads().find(self.caller_id, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
         });
         let records = search.await.map_err(unreadable)?;
 
@@ -189,7 +190,7 @@ impl Queue {
         let aborted =
             slice.aborted().iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
         let next = slice.offsets().end;
-        let bytes = self.reads().bytes_later(self.party, &self.partition(), slice).await.map_err(unreadable)?;
+        let bytes = self.reads().bytes_later(self.caller_id, &self.partition(), slice).await.map_err(unreadable)?;
         Ok(Batches { bytes, next, aborted })
     }
 
@@ -213,7 +214,7 @@ impl Queue {
         if !is_costly {
             return find();
         }
-        let decoded = self.queues.services.heavy.run(self.party, QUEUE_DECODE_BYTES + window, find).await;
+        let decoded = self.queues.services.heavy.run(self.caller_id, QUEUE_DECODE_BYTES + window, find).await;
         decoded.ok_or_else(|| unreadable(ErrorCode::UnknownServerError))?
     }
 }

@@ -17,7 +17,7 @@ use tokio::sync::{Notify, broadcast};
 
 use super::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use super::{Queue, Queues};
-use crate::base::sharing::Party;
+use crate::base::sharing::CallerId;
 
 /// Tracks, for each share group, which queues on this node may have new records.
 #[derive(Default)]
@@ -140,7 +140,7 @@ impl Watch {
             }
             alarm.wake();
             if looks % QUEUE_LOOKS == 0 {
-                queues.wait_for_next_looks(Party::new("", &group, ())).await;
+                queues.wait_for_next_looks(CallerId::new("", &group, ())).await;
             }
         }
     }

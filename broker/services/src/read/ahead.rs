@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use super::Reads;
 use super::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS};
 use crate::base::limits::SENDFILE_BYTES;
-use crate::base::sharing::Party;
+use crate::base::sharing::CallerId;
 
 /// The running read-ahead tasks.
 #[derive(Default)]
@@ -68,7 +68,7 @@ impl Reads {
     /// a consumer of many does not flood the page cache.
     pub fn read_ahead(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &dyn Partition,
         slice: &Slice,
         below: Offset,
@@ -83,7 +83,7 @@ impl Reads {
         }
         // With room for batches that are larger than the last ones.
         let bytes = slice.length + slice.length / 2;
-        let Some(memory) = self.cold_memory.try_take(party, bytes) else { return };
+        let Some(memory) = self.cold_memory.try_take(caller_id, bytes) else { return };
         let Some(reached) = self.ahead.begin(partition.log_id(), slice.first..slice.next) else { return };
         let reader = partition.reader().clone();
         let metrics = Arc::clone(&self.metrics);

@@ -39,7 +39,7 @@ use crate::base::counters::Metrics;
 use crate::base::limits::{READ_BYTES, SENDFILE_BYTES};
 use crate::base::memory;
 use crate::base::notifiers::Notifiers;
-use crate::base::sharing::{Hold, Party, Pool, Pools};
+use crate::base::sharing::{CallerId, Hold, Pool, Pools};
 
 /// Reads from all replicas of a node.
 pub struct Reads {
@@ -132,14 +132,14 @@ impl Reads {
     /// may be larger than `max_bytes`. [`Self::bytes_later`] or [`Self::payload`] reads them. Never waits for the bucket.
     pub fn find(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         offsets: Range<Offset>,
         max_bytes: usize,
         at_least_one: bool,
         isolation: Isolation,
     ) -> Result<Option<Records>, Unread> {
-        self.records(party, partition, partition.find(offsets, max_bytes, at_least_one, isolation))
+        self.records(caller_id, partition, partition.find(offsets, max_bytes, at_least_one, isolation))
     }
 
     /// Finds whole batches from the start of `offsets`, if they are on the local disk. [`Self::bytes`] reads them.
@@ -174,24 +174,24 @@ impl Reads {
     /// Finds the batches with the offsets that a queue wants to deliver, or else the next batch below `end`.
     pub(crate) fn find_wanted(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         wanted: &Wanted,
         end: Offset,
         max_bytes: usize,
     ) -> Result<Option<Records>, Unread> {
-        self.records(party, partition, partition.find_wanted(wanted, end, max_bytes))
+        self.records(caller_id, partition, partition.find_wanted(wanted, end, max_bytes))
     }
 
     fn records(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         found: Result<Found, StorageError>,
     ) -> Result<Option<Records>, Unread> {
         match found.map_err(|error| Unread::Failed(self.report(partition, error)))? {
             Found::Local(slice) => Ok(Some(Records::Local(slice))),
-            Found::Remote(range) => Ok(self.remote.read(party, partition.key(), &range)?.map(Records::Remote)),
+            Found::Remote(range) => Ok(self.remote.read(caller_id, partition.key(), &range)?.map(Records::Remote)),
             Found::Nothing => Ok(None),
             Found::NotYet => Err(Unread::Later(self.remote.change())),
         }
@@ -205,7 +205,7 @@ impl Reads {
     /// Reads and verifies batches. Another thread waits for the disk, within the memory limit.
     pub async fn bytes_later(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         records: Records,
     ) -> Result<Bytes, ErrorCode> {
@@ -221,7 +221,7 @@ impl Reads {
         }
 
         self.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
-        let _memory = self.cold_memory.take(party, slice.length).await;
+        let _memory = self.cold_memory.take(caller_id, slice.length).await;
         let Ok(read) = tokio::task::spawn_blocking(move || slice.read_verified()).await else {
             return Err(ErrorCode::KafkaStorageError);
         };
@@ -232,7 +232,7 @@ impl Reads {
     /// being read, and is sent by sendfile.
     pub async fn payload(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         records: Records,
         slices: &mut Vec<Slice>,
@@ -256,7 +256,7 @@ impl Reads {
         let (slice, bytes) = if is_ready {
             (slice, None)
         } else {
-            let Some(read) = self.read_cold(party, slice).await else { return Err(ErrorCode::KafkaStorageError) };
+            let Some(read) = self.read_cold(caller_id, slice).await else { return Err(ErrorCode::KafkaStorageError) };
             read.map_err(failed)?
         };
         if let Some(bytes) = bytes {
@@ -276,9 +276,13 @@ impl Reads {
     /// Reads and verifies a slice from the disk, outside the async threads, within the memory limit. Returns the bytes only
     /// if they are still not in the page cache afterwards, because a slow client would keep them in memory. Returns `None`
     /// if the read panicked.
-    async fn read_cold(&self, party: Party, slice: Slice) -> Option<Result<(Slice, Option<Bytes>), StorageError>> {
+    async fn read_cold(
+        &self,
+        caller_id: CallerId,
+        slice: Slice,
+    ) -> Option<Result<(Slice, Option<Bytes>), StorageError>> {
         self.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
-        let memory = self.cold_memory.take(party, slice.length).await;
+        let memory = self.cold_memory.take(caller_id, slice.length).await;
         let read = tokio::task::spawn_blocking(move || {
             let _memory = memory;
             // Another fetch at the same offset may have read it in the meantime.

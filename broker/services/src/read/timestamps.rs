@@ -12,13 +12,13 @@ use highwater_storage::reader::{LogReader, TimedRecord};
 
 use super::Reads;
 use super::limits::TIME_SEARCH_BYTES;
-use crate::base::sharing::Party;
+use crate::base::sharing::CallerId;
 
 impl Reads {
     /// Finds the first record with this timestamp or a later one.
     pub async fn find_timestamp(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         offsets: Range<Offset>,
         timestamp: Timestamp,
@@ -29,14 +29,14 @@ impl Reads {
             if from < local_start {
                 let manifest = partition.manifest().unwrap_or_default();
                 let search =
-                    self.remote.find_timestamp(party, partition.key(), &manifest, from..local_start, timestamp);
+                    self.remote.find_timestamp(caller_id, partition.key(), &manifest, from..local_start, timestamp);
                 if let Some(found) = self.within_timeout(search).await? {
                     return Ok(Some(found));
                 }
                 from = local_start;
             }
             let found =
-                self.on_disk(party, partition, move |reader| reader.find_timestamp(timestamp, from, end)).await?;
+                self.on_disk(caller_id, partition, move |reader| reader.find_timestamp(timestamp, from, end)).await?;
             // If files were trimmed meanwhile, the bucket has their records.
             if partition.reader().first_offset() <= from {
                 return Ok(found);
@@ -47,22 +47,22 @@ impl Reads {
     /// Finds the first record with the highest timestamp.
     pub async fn find_max_timestamp(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         offsets: Range<Offset>,
     ) -> Result<Option<TimedRecord>, ErrorCode> {
         let Range { start, end } = offsets;
-        let local = self.on_disk(party, partition, move |reader| reader.max_timestamp(start, end)).await?;
+        let local = self.on_disk(caller_id, partition, move |reader| reader.max_timestamp(start, end)).await?;
         let local_start = partition.reader().first_offset();
         let manifest = partition.manifest().unwrap_or_default();
         if start >= local_start {
             return Ok(local);
         }
         let remote = self
-            .within_timeout(self.remote.max_timestamp(party, partition.key(), &manifest, start..local_start))
+            .within_timeout(self.remote.max_timestamp(caller_id, partition.key(), &manifest, start..local_start))
             .await?;
         match remote.filter(|newest| local.is_none_or(|local| *newest >= local.timestamp)) {
-            Some(newest) => self.find_timestamp(party, partition, offsets, newest).await,
+            Some(newest) => self.find_timestamp(caller_id, partition, offsets, newest).await,
             None => Ok(local),
         }
     }
@@ -87,11 +87,11 @@ impl Reads {
 
     async fn on_disk<T: Send + 'static>(
         &self,
-        party: Party,
+        caller_id: CallerId,
         partition: &Arc<dyn Partition>,
         search: impl FnOnce(&LogReader) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, ErrorCode> {
-        let _memory = self.cold_memory.take(party, TIME_SEARCH_BYTES).await;
+        let _memory = self.cold_memory.take(caller_id, TIME_SEARCH_BYTES).await;
         let reader = partition.reader().clone();
         let found = tokio::task::spawn_blocking(move || search(&reader)).await;
         found.map_err(|_| ErrorCode::KafkaStorageError)?.map_err(|error| self.report(partition, error))

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use super::fetched::FetchedPartitions;
 use super::limits::{LEAST_WAITING_BYTES, POLLING_LOG_INTERVAL, SMALL_FETCH_BYTES};
-use crate::base::sharing::{Hold, Party, Pool, Pools, Sizing};
+use crate::base::sharing::{CallerId, Hold, Pool, Pools, Sizing};
 
 /// The fetches of a node that wait.
 pub struct WaitingFetches {
@@ -24,13 +24,13 @@ impl WaitingFetches {
     }
 
     /// Returns whether a fetch may wait. Its partitions keep their memory, so a session asks again only when it has grown.
-    pub fn admit(&self, party: Party, partitions: &mut FetchedPartitions) -> bool {
+    pub fn admit(&self, caller_id: CallerId, partitions: &mut FetchedPartitions) -> bool {
         let bytes = partitions.bytes();
         if bytes <= SMALL_FETCH_BYTES {
             return true;
         }
 
-        let memory = partitions.memory.get_or_insert_with(|| self.memory.empty(party));
+        let memory = partitions.memory.get_or_insert_with(|| self.memory.empty(caller_id));
         // A single fetch may be larger than the whole pool.
         let is_admitted = memory.amount() >= bytes || (bytes <= self.memory.capacity() && memory.try_resize(bytes));
         if !is_admitted {

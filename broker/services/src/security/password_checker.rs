@@ -19,7 +19,7 @@ use super::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
 use super::password;
 use crate::base::budget::counted_as;
 use crate::base::platform;
-use crate::base::sharing::{Hold, Party, Pool, Pools};
+use crate::base::sharing::{CallerId, Hold, Pool, Pools};
 
 /// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.
 const NICENESS: i32 = 10;
@@ -72,7 +72,7 @@ impl PasswordChecker {
 
             let copy = Zeroizing::new(password.to_vec());
             // The name of the user is only a claim so far.
-            let check = self.checks.take(Party::new("", counted_as(address), user), 1).await;
+            let check = self.checks.take(CallerId::new("", counted_as(address), user), 1).await;
             let hashed = in_thread(move || {
                 let salted = password::salted(mechanism, &copy, &salt, iterations);
                 password::credential_of_salted(mechanism, &salted, salt, iterations)

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use highwater_storage::disk::Disk;
 use highwater_storage::error::StorageError;
 use highwater_storage::inspect::{self, JournalFile, JournalReport};
-use highwater_storage::journal::place::Place;
+use highwater_storage::journal::location::JournalLocation;
 
 use super::Selection;
 use super::entry::journal_record;
@@ -18,9 +18,9 @@ const READS: usize = 5;
 
 /// Reads the journal of a data directory, wherever it is.
 pub(super) fn read(disk: &Arc<dyn Disk>, root: &Path, is_used: bool) -> Result<JournalReport, StorageError> {
-    let place = Place::find(disk.as_ref(), root, None)?;
+    let location = JournalLocation::find(disk.as_ref(), root, None)?;
     let journal = read_files(disk, &dir_of(disk, root), is_used)?;
-    place.check_reached(journal.replay.sequence)?;
+    location.check_reached(journal.replay.sequence)?;
     Ok(journal)
 }
 
@@ -56,8 +56,8 @@ fn location(path: &Path, position: u64) -> String {
 
 /// The directory with the journal's files.
 pub(super) fn dir_of(disk: &Arc<dyn Disk>, root: &Path) -> PathBuf {
-    match Place::find(disk.as_ref(), root, None) {
-        Ok(place) if place.other_dir().is_some() => place.dir(),
+    match JournalLocation::find(disk.as_ref(), root, None) {
+        Ok(location) if location.other_dir().is_some() => location.dir(),
         _ => root.join("journal"),
     }
 }

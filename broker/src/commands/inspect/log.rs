@@ -57,8 +57,8 @@ impl LogDir<'_> {
             return;
         }
         let before = tally.damages();
-        let judge = LogContext { replayed: replayed.as_ref(), recovered: recovered.as_ref(), is_used: self.is_used };
-        self.inspect_segments(&judge, shown, out, tally);
+        let context = LogContext { replayed: replayed.as_ref(), recovered: recovered.as_ref(), is_used: self.is_used };
+        self.inspect_segments(&context, shown, out, tally);
         self.inspect_snapshots(out, tally);
         // Problems found in the files are more precise. This one is for missing files.
         if let Some(damage) = recovered.and_then(|recovered| recovered.damage)
@@ -131,7 +131,7 @@ impl LogDir<'_> {
         out.line(&line);
     }
 
-    fn inspect_segments(&self, judge: &LogContext<'_>, shown: &Selection, out: &mut LineWriter, tally: &mut Summary) {
+    fn inspect_segments(&self, context: &LogContext<'_>, shown: &Selection, out: &mut LineWriter, tally: &mut Summary) {
         let paths = match inspect::segments(self.disk.as_ref(), &self.dir) {
             Ok(paths) => paths,
             Err(error) => return self.failed(error, &self.dir, tally),
@@ -143,7 +143,7 @@ impl LogDir<'_> {
             if out.is_closed() || !shown.has(inspect::base_offset(path), behind) {
                 continue;
             }
-            if let Some(before) = after.as_ref().filter(|before| judge.is_merged(path, before)) {
+            if let Some(before) = after.as_ref().filter(|before| context.is_merged(path, before)) {
                 let reason = format!(
                     "its remaining records have been merged into {}; a start deletes it",
                     before.path.display()
@@ -158,7 +158,7 @@ impl LogDir<'_> {
                         before.next_offset.0,
                         before.path.display()
                     );
-                    tally.findings.push(judge.finding(path, 0, before.next_index, reason));
+                    tally.findings.push(context.finding(path, 0, before.next_index, reason));
                     false
                 }
                 _ => true,
@@ -166,7 +166,7 @@ impl LogDir<'_> {
             match inspect_segment(self.disk, path, before.as_ref(), shown, 1, out) {
                 Ok(read) => {
                     tally.segment(&read);
-                    judge.check_segment(&read, &mut tally.findings);
+                    context.check_segment(&read, &mut tally.findings);
                     // After a damaged segment, the next one cannot be checked against it.
                     after = Some(read).filter(|read| read.bad.is_none());
                 }
@@ -174,7 +174,7 @@ impl LogDir<'_> {
             }
         }
         if !shown.is_part() {
-            self.check_checkpoint(judge, &paths, tally);
+            self.check_checkpoint(context, &paths, tally);
         }
     }
 
@@ -190,8 +190,8 @@ impl LogDir<'_> {
     }
 
     /// Checks that the segment of the last checkpoint exists.
-    fn check_checkpoint(&self, judge: &LogContext<'_>, paths: &[PathBuf], tally: &mut Summary) {
-        let Some(end) = judge.replayed.map(|log| log.state.checkpoint.end) else { return };
+    fn check_checkpoint(&self, context: &LogContext<'_>, paths: &[PathBuf], tally: &mut Summary) {
+        let Some(end) = context.replayed.map(|log| log.state.checkpoint.end) else { return };
         let path = inspect::segment_path(&self.dir, end.base_offset);
         if end.position.0 > 0 && !paths.contains(&path) {
             let reason = format!("the segment is missing; its first {} bytes were synced", end.position.0);

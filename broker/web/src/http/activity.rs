@@ -11,7 +11,7 @@ use highwater_kafka::peer::limits::SILENCE_GRACE;
 use highwater_kafka::server::limits::HANDSHAKE_TIME;
 use highwater_services::base::budget::{Claim, Socket};
 use highwater_services::base::limits::{SHORTAGE_CHECK, SHORTAGE_STALL, WRITE_STALL};
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
@@ -42,7 +42,7 @@ struct ConnectionProgress {
     /// Whether the last answer is a stream, whose reader may pause.
     is_stream: bool,
     /// Whose memory the last answer holds, and since when.
-    holder: Option<(Party, Instant)>,
+    holder: Option<(CallerId, Instant)>,
 }
 
 impl Activity {
@@ -74,10 +74,10 @@ impl Activity {
         let progress = self.progress.lock();
         let now = Instant::now();
         if let Some(since) = progress.stalled {
-            if let Some((party, held_since)) = progress.holder
+            if let Some((caller_id, held_since)) = progress.holder
                 && !progress.is_stream
                 && now >= held_since + SHORTAGE_STALL
-                && port.memory.is_wanted_from(party)
+                && port.memory.is_wanted_from(caller_id)
             {
                 return Err("the caller reads slowly, and others wait for the memory that it holds");
             }
@@ -157,8 +157,8 @@ impl HttpExchange {
     }
 
     /// Keeps the memory of the answer.
-    pub(super) fn hold(&self, memory: MemoryShare, party: Party) {
-        self.activity.progress.lock().holder = Some((party, Instant::now()));
+    pub(super) fn hold(&self, memory: MemoryShare, caller_id: CallerId) {
+        self.activity.progress.lock().holder = Some((caller_id, Instant::now()));
         *self.memory.lock() = Some(memory);
     }
 

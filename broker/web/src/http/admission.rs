@@ -15,7 +15,7 @@ use highwater_kafka::server::limits::REJECTION_INTERVAL;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::budget::{ConnectionLimit, PortKind};
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::memory_users;
 use tokio::time::Instant;
 
@@ -99,13 +99,13 @@ pub(super) async fn admit_probe(
 }
 
 /// Makes only a few pages of metrics at a time.
-pub(super) async fn take_turns(
+pub(super) async fn share_fairly(
     State(port): State<Port>,
     Extension(remote): Extension<Remote>,
     request: Request,
     next: Next,
 ) -> Response {
-    let _turn = port.metrics_pages.take(Party::new("", remote.address.ip(), ()), 1).await;
+    let _turn = port.metrics_pages.take(CallerId::new("", remote.address.ip(), ()), 1).await;
     next.run(request).await
 }
 
@@ -139,7 +139,7 @@ async fn count_answer(
     }
 
     share.resize(response_bytes(&response));
-    exchange.hold(share, memory.party());
+    exchange.hold(share, memory.caller_id());
     response
 }
 

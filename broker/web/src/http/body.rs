@@ -167,7 +167,7 @@ impl Arrival {
         // A few bytes may stand for the largest body.
         self.reserve(self.bytes + HTTP_BODY_BYTES).await?;
         let heavy = &self.port.shell()?.heavy;
-        let inflated = heavy.run(self.memory.party(), 0, move || inflate(codec, &packed, HTTP_BODY_BYTES)).await;
+        let inflated = heavy.run(self.memory.caller_id(), 0, move || inflate(codec, &packed, HTTP_BODY_BYTES)).await;
         let Some(inflated) = inflated else {
             return Err(HttpError::new(ErrorCode::UnknownServerError, "failed to decompress: see the node's log"));
         };
@@ -222,7 +222,7 @@ impl Arrival {
         if is_small || self.intake.place.get().is_some() || !memory::current().is_short() {
             return Ok(());
         }
-        let taken = timeout(MEMORY_WAIT, self.port.budget.http_bodies.take(self.memory.party(), 1)).await;
+        let taken = timeout(MEMORY_WAIT, self.port.budget.http_bodies.take(self.memory.caller_id(), 1)).await;
         let place = taken.map_err(|_| HttpError::busy("too many bodies arrive for this node's memory: try again"))?;
         self.intake.place.get_or_init(|| place);
         Ok(())

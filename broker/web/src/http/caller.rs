@@ -83,7 +83,7 @@ impl Caller {
     /// Lets what a request uses count against the share of this user.
     pub(super) fn sender_of(self, request: &Parts) -> Self {
         let memory: &Arc<RequestMemory> = request.extensions.get().expect("the request was admitted");
-        memory.set_party(memory.party().with_user(self.name()));
+        memory.set_caller_id(memory.caller_id().with_user(self.name()));
         Self { memory: Arc::clone(memory), ..self }
     }
 

@@ -87,9 +87,9 @@ impl EventBuffer {
 
 /// Writes to a stream. The response ends when this is dropped.
 pub(super) struct EventStream {
-    /// Limited by `room`.
+    /// Limited by `capacity`.
     queue: mpsc::UnboundedSender<(Bytes, Option<OwnedSemaphorePermit>)>,
-    room: Arc<Semaphore>,
+    capacity: Arc<Semaphore>,
     memory: Arc<RequestMemory>,
 }
 
@@ -117,7 +117,8 @@ impl EventStream {
         });
         // Without the second header, nginx holds events back.
         let headers = [(CONTENT_TYPE, EVENT_STREAM), (HeaderName::from_static("x-accel-buffering"), "no")];
-        let stream = Self { queue, room: Arc::new(Semaphore::new(EVENT_BYTES)), memory: Arc::clone(&caller.memory) };
+        let stream =
+            Self { queue, capacity: Arc::new(Semaphore::new(EVENT_BYTES)), memory: Arc::clone(&caller.memory) };
         (stream, (headers, Body::from_stream(body)).into_response())
     }
 
@@ -144,9 +145,9 @@ impl EventStream {
         memory.set_filled(events.len());
 
         let started = Instant::now();
-        let room = Arc::clone(&self.room).acquire_many_owned(needed.clamp(1024, EVENT_BYTES) as u32).await.ok();
+        let capacity = Arc::clone(&self.capacity).acquire_many_owned(needed.clamp(1024, EVENT_BYTES) as u32).await.ok();
         // `run` notices if the reader has left.
-        drop(self.queue.send((Bytes::from_owner(CountedEvents { events, _memory: memory }), room)));
+        drop(self.queue.send((Bytes::from_owner(CountedEvents { events, _memory: memory }), capacity)));
         Ok(started.elapsed())
     }
 

@@ -8,7 +8,7 @@ use axum::http::Uri;
 use highwater_kafka::server::limits::MEMORY_WAIT;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::sharing::{Hold, Party, Permit, Pool, Sizing};
+use highwater_services::base::sharing::{CallerId, Hold, Permit, Pool, Sizing};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
@@ -37,7 +37,7 @@ impl HttpMemory {
     }
 
     /// Whether a caller waits that has less than this one.
-    pub(super) fn is_wanted_from(&self, holder: Party) -> bool {
+    pub(super) fn is_wanted_from(&self, holder: CallerId) -> bool {
         self.pools.iter().any(|pool| pool.is_wanted_from(holder, 0))
     }
 
@@ -50,7 +50,7 @@ impl HttpMemory {
 /// The way of one request to memory. Each admitted request has it as an extension.
 pub(super) struct RequestMemory {
     memory: Arc<HttpMemory>,
-    party: Mutex<Party>,
+    caller_id: Mutex<CallerId>,
     /// What is reserved for the answer.
     answer: Mutex<Option<MemoryShare>>,
 }
@@ -59,22 +59,22 @@ impl RequestMemory {
     /// The first parts of the path name the topic, group or subject. The user is not known yet.
     pub(super) fn new(memory: &Arc<HttpMemory>, uri: &Uri) -> Arc<Self> {
         let start: Vec<&str> = uri.path().split('/').filter(|part| !part.is_empty()).take(3).collect();
-        let party = Party::new("", start, ());
-        Arc::new(Self { memory: Arc::clone(memory), party: Mutex::new(party), answer: Mutex::default() })
+        let caller_id = CallerId::new("", start, ());
+        Arc::new(Self { memory: Arc::clone(memory), caller_id: Mutex::new(caller_id), answer: Mutex::default() })
     }
 
     /// Returns as whom the request takes turns, for memory and for threads.
-    pub(super) fn party(&self) -> Party {
-        *self.party.lock()
+    pub(super) fn caller_id(&self) -> CallerId {
+        *self.caller_id.lock()
     }
 
-    pub(super) fn set_party(&self, party: Party) {
-        *self.party.lock() = party;
+    pub(super) fn set_caller_id(&self, caller_id: CallerId) {
+        *self.caller_id.lock() = caller_id;
     }
 
     /// Returns a share that has no bytes yet.
     pub(super) fn share(&self) -> MemoryShare {
-        MemoryShare { permits: self.memory.pools.iter().map(|pool| pool.empty(self.party())).collect() }
+        MemoryShare { permits: self.memory.pools.iter().map(|pool| pool.empty(self.caller_id())).collect() }
     }
 
     /// Waits some time for this many bytes.

@@ -164,7 +164,7 @@ fn router(port: &Port) -> Router {
             "/metrics",
             get(metrics)
                 .with_state(port.clone())
-                .layer(middleware::from_fn_with_state(port.clone(), admission::take_turns))
+                .layer(middleware::from_fn_with_state(port.clone(), admission::share_fairly))
                 .layer(middleware::from_fn_with_state(port.clone(), metrics_access::identify)),
         )
         .route("/healthz", get(async || "ok\n"))

@@ -26,7 +26,7 @@ use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Partition;
 use highwater_services::base::memory;
 use highwater_services::base::page::Page;
-use highwater_services::base::sharing::{Party, Pool};
+use highwater_services::base::sharing::{CallerId, Pool};
 use highwater_services::events::output::STDERR;
 use highwater_services::memory_users;
 use highwater_services::shell::Shell;
@@ -65,7 +65,7 @@ async fn on_thread<T: Send + 'static>(
     step: impl FnOnce(&Shell) -> T + Send + 'static,
 ) -> Result<T, JoinError> {
     // Callers have taken turns for their pages already.
-    let thread = threads.take(Party::new("", (), ()), 1).await;
+    let thread = threads.take(CallerId::new("", (), ()), 1).await;
     let shell = Arc::clone(shell);
     let done = tokio::task::spawn_blocking(move || {
         let _thread = thread;
@@ -179,7 +179,7 @@ fn write_nodes(page: &mut Page, shell: &Shell) {
         page.sample("highwater_peer_silent", &format!("peer=\"{peer}\""), u8::from(!node.is_alive(*peer)));
     }
     let help = "1 if this node leaves its leaderships to others because of a slow disk or a broken link.";
-    page.gauge("highwater_node_set_aside", help, u8::from(node.is_set_aside(node.identity().node_id)));
+    page.gauge("highwater_node_set_aside", help, u8::from(node.is_demoted(node.identity().node_id)));
     let help = "How far this host's clock is ahead of those of most nodes, if the node uses their time; otherwise 0.";
     page.gauge("highwater_clock_skew_seconds", help, shell.clock().outvoted_by_ms() / 1000);
 

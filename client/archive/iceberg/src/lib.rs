@@ -4,6 +4,7 @@
 //! one commit, which fails if the table has changed. No file is deleted before a commit has removed every snapshot that names
 //! it. `docs/internals/archive.md` has the rules.
 
+mod address;
 mod catalog;
 mod data_file;
 mod error;
@@ -11,17 +12,16 @@ mod files;
 mod format;
 pub mod limits;
 mod offsets;
-mod place;
 mod schema;
 mod table;
 #[cfg(test)]
 mod tests;
 
+pub use address::{CatalogAddress, Login, S3Options, Secret, TableAddress};
 pub use data_file::{ColumnMetrics, DataFile};
 pub use error::{Error, Result};
 pub use files::Files;
 pub use offsets::{LostRange, Offsets, Position, Witness};
-pub use place::{CatalogPlace, Login, Place, S3Options, Secret};
 pub use schema::{Field, Schema, Type};
 pub use table::{Expired, Merge, Outcome, Survey, Table};
 

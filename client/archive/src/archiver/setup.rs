@@ -1,7 +1,7 @@
 //! Creates a table, or checks that an existing one fits the arguments.
 
 use highwater_client::Topic;
-use highwater_iceberg::{Outcome, Place, Table};
+use highwater_iceberg::{Outcome, Table, TableAddress};
 
 use crate::error::{Error, Result};
 use crate::files::Writer;
@@ -14,7 +14,12 @@ const TOPIC_PROPERTY: &str = "highwater.topic";
 const REGISTRY_PROPERTY: &str = "highwater.registry";
 
 /// Creates a table. If another archiver was faster, returns that one's.
-pub async fn create_table(place: &Place, topic: &str, format: &Format, registry: Option<String>) -> Result<Table> {
+pub async fn create_table(
+    address: &TableAddress,
+    topic: &str,
+    format: &Format,
+    registry: Option<String>,
+) -> Result<Table> {
     let mut properties = format.to_properties();
     properties.insert(TOPIC_PROPERTY.to_owned(), topic.to_owned());
     if let Some(hosts) = registry {
@@ -22,7 +27,7 @@ pub async fn create_table(place: &Place, topic: &str, format: &Format, registry:
     }
 
     let schema = format.first_schema().map_err(Error::Contradiction)?;
-    Ok(Table::create(place, &schema, properties).await?)
+    Ok(Table::create(address, &schema, properties).await?)
 }
 
 /// Returns the format in which a table is written.

@@ -160,7 +160,7 @@ impl Writer {
 
         let is_day_full = day.staged.bytes >= self.budget.staged_day_bytes;
         if is_day_full || self.uncompressed_bytes >= self.budget.uncompressed_bytes {
-            self.make_room();
+            self.free_memory();
         }
         if self.days.len() >= limits::OPEN_DAYS || self.converter.sources_bytes > self.budget.schemas_bytes {
             self.flush();
@@ -208,7 +208,7 @@ impl Writer {
         self.compressed_bytes = self.days.values().map(Day::compressed_bytes).sum();
     }
 
-    fn make_room(&mut self) {
+    fn free_memory(&mut self) {
         let is_full = self.uncompressed_bytes >= self.budget.uncompressed_bytes;
         let mut compressor = Compressor::new(STAGING_LEVEL).expect("zstd has this level");
         let mut days = Vec::from_iter(std::mem::take(&mut self.days));

@@ -311,8 +311,8 @@ fn fetch() -> Fetch {
 
 /// Describes the topic again and again, until the reader is dropped.
 async fn survey(source: Source, surveys: mpsc::Sender<Survey>) {
-    while let Ok(room) = surveys.reserve().await {
-        room.send(source.describe().await);
+    while let Ok(permit) = surveys.reserve().await {
+        permit.send(source.describe().await);
         tokio::time::sleep(SURVEY_INTERVAL).await;
     }
 }

@@ -67,7 +67,7 @@ impl Source {
     }
 
     /// Returns why the registry seems to be another one than the producers': it has none of the newest records' schemas.
-    pub async fn doubt_about_registry(&self) -> Result<Option<String>> {
+    pub async fn registry_warning(&self) -> Result<Option<String>> {
         let Some(codec) = &self.codec else { return Ok(None) };
         let sample = self.sample().await?;
         let ids = sample
@@ -75,15 +75,15 @@ impl Source {
             .into_iter()
             .filter_map(|value| Record { value: Some(value), ..Record::default() }.schema_id());
 
-        let mut doubt = None;
+        let mut warning = None;
         for id in HashSet::<SchemaId>::from_iter(ids) {
             match codec.schema(id).await {
                 Ok(_) => return Ok(None),
-                Err(error) if error.is_about_record() => doubt = Some(error.to_string()),
+                Err(error) if error.is_about_record() => warning = Some(error.to_string()),
                 Err(error) => return Err(error.into()),
             }
         }
-        Ok(doubt)
+        Ok(warning)
     }
 
     /// Adds records of one partition to a writer. Returns true as soon as that has files: take them, and call this again.

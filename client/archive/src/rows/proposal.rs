@@ -80,8 +80,8 @@ impl Proposal {
     }
 
     /// Returns the same columns for a table, whose types also have to hold later values.
-    pub fn columns_with_room(&self) -> Vec<DeclaredColumn> {
-        self.columns(|key, observed| observed.outline_with_room(key))
+    pub fn columns_with_headroom(&self) -> Vec<DeclaredColumn> {
+        self.columns(|key, observed| observed.outline_with_headroom(key))
     }
 
     fn columns(&self, outline_of: fn(&str, &Observed) -> Outline) -> Vec<DeclaredColumn> {
@@ -144,9 +144,9 @@ impl Observed {
         for (key, value) in json.members().filter(|(_, value)| value.kind() != Kind::Null) {
             let key = key.content();
             // The keys of a map get no columns, so they need not use up the limit.
-            let has_room =
+            let is_below_limit =
                 *paths < limits::SAMPLED_KEYS && (level == 0 || self.inner.len() <= limits::PROPOSED_INNER_KEYS);
-            if !self.inner.contains_key(&*key) && has_room && is_printable(&key) {
+            if !self.inner.contains_key(&*key) && is_below_limit && is_printable(&key) {
                 *paths += 1;
                 self.inner.insert(key.to_string(), Observed { rank: *paths, ..Observed::default() });
             }
@@ -206,7 +206,7 @@ impl Observed {
     }
 
     /// Iceberg cannot turn an integer into a fraction, or give a decimal more digits after its point.
-    fn outline_with_room(&self, key: &str) -> Outline {
+    fn outline_with_headroom(&self, key: &str) -> Outline {
         match self.outline() {
             exact if is_id(key) => exact,
             // Many programs write 20.0 as 20.
@@ -289,7 +289,7 @@ mod tests {
         let sample = [r#"{"amount":20,"price":"9.99","at":1799131310573,"userId":7,"rate":0.10000000000000001}"#];
         let expected =
             "amount:double=/amount price:decimal(38,9)=/price at:long=/at userId:long=/userId rate:double=/rate";
-        assert_eq!(texts(proposal(&sample).columns_with_room()).join(" "), expected);
+        assert_eq!(texts(proposal(&sample).columns_with_headroom()).join(" "), expected);
     }
 
     #[test]

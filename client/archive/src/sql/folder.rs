@@ -3,9 +3,9 @@
 use highwater_iceberg::Table;
 use highwater_schema::Renames;
 
+use super::caveats::late_columns;
 use super::checks::Checks;
 use super::current::{JsonEvents, changes_of_columns};
-use super::doubts::late_columns;
 use super::renames::merged_columns;
 use super::script::{Bucket, COLUMNS_FILE, Script};
 use crate::Error;

@@ -2,15 +2,15 @@
 //!
 //! Nothing here runs a query. Both parts meet at the snapshot's offsets, so each record is there once.
 
+mod caveats;
 mod checks;
 mod current;
-mod doubts;
 mod folder;
 mod guess;
 mod renames;
 mod script;
 
-pub use doubts::doubts;
+pub use caveats::caveats;
 pub use folder::{Folder, FolderError};
 pub use guess::guess_format;
 pub use script::{Bucket, CURRENT, Script};

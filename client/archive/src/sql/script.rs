@@ -72,8 +72,8 @@ impl Script {
     }
 
     /// Returns why the current rows may differ from those of the database.
-    pub fn doubts(&self) -> &[String] {
-        self.changes.as_ref().map_or(&[], |changes| &changes.doubts)
+    pub fn caveats(&self) -> &[String] {
+        self.changes.as_ref().map_or(&[], |changes| &changes.caveats)
     }
 
     /// A union alone would round the decimals of the side with the larger scale.

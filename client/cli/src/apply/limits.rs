@@ -75,13 +75,13 @@ pub(super) fn compare(prefix: &str, now: &LimitValues, wanted: &Settings, prunes
 }
 
 /// The first limits of a prefix make none. They follow the topics, so that an export applies even if its topics are outside them.
-pub(super) fn may_make_room(change: &ClusterChange) -> bool {
+pub(super) fn changes_existing_limits(change: &ClusterChange) -> bool {
     matches!(change.step, Step::AlterLimits { .. }) && change.action != Action::Create
 }
 
 /// Whether a change is about a topic whose limits change too. The cluster can check it only against the old ones.
 pub(super) fn depends_on_new_limits(change: &ClusterChange, all: &[ClusterChange]) -> bool {
-    let mut of_limits = all.iter().filter(|other| may_make_room(other));
+    let mut of_limits = all.iter().filter(|other| changes_existing_limits(other));
     change.kind == "topic" && of_limits.any(|limits| change.name.starts_with(&limits.name))
 }
 

@@ -115,7 +115,7 @@ pub(crate) async fn run(mut arguments: ApplyArguments) -> Result<(), Failure> {
     confirm::destruction(&format!("make {count}{among}"), arguments.yes)?;
 
     // Existing limits change first, because schemas and topics may need the room.
-    let (of_limits, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(limits::may_make_room);
+    let (of_limits, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(limits::changes_existing_limits);
     make(&admin, &of_limits, 0, total).await?;
     // Schemas come next: a topic may begin to demand one, and this client may lose its rights.
     if let Some((registry, plan)) = &schemas {

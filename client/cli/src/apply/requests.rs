@@ -55,7 +55,7 @@ pub(super) fn batches(changes: &[ClusterChange]) -> Vec<Batch<'_>> {
     for (position, step) in steps {
         let phase = phase(step);
         let partitions = new_partitions(step);
-        match batches.last_mut().filter(|batch| batch.has_room(phase, partitions)) {
+        match batches.last_mut().filter(|batch| batch.accepts(phase, partitions)) {
             Some(batch) => {
                 batch.steps.push(step);
                 batch.positions.push(position);
@@ -98,7 +98,7 @@ impl Batch<'_> {
         Ok(results)
     }
 
-    fn has_room(&self, phase: Phase, partitions: usize) -> bool {
+    fn accepts(&self, phase: Phase, partitions: usize) -> bool {
         let is_single = matches!(
             phase,
             Phase::Passwords

@@ -45,7 +45,7 @@ impl FormatFlags {
 /// Prints the columns that the records suggest, and returns them if the user takes them.
 pub(super) async fn proposed_columns(source: &Source, yes: bool) -> Result<Vec<DeclaredColumn>, Failure> {
     let proposal = source.proposal().await?;
-    let columns = proposal.columns_with_room();
+    let columns = proposal.columns_with_headroom();
     if columns.is_empty() {
         eprintln!(
             "highwater: found no JSON fields to propose as columns; --column adds one later, for the rows from then on"

@@ -1,7 +1,7 @@
 //! `highwater archive`: writes a topic to an Iceberg table.
 
+mod address;
 mod format;
-mod place;
 mod report;
 
 use std::time::Duration;
@@ -14,11 +14,11 @@ use highwater_client::Client;
 use highwater_client::registry::Codec;
 use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::units;
-use highwater_iceberg::{Place, Table};
+use highwater_iceberg::{Table, TableAddress};
 use tokio::sync::watch;
 
+pub(crate) use address::AddressFlags;
 pub(crate) use format::FormatFlags;
-pub(crate) use place::PlaceFlags;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -91,7 +91,7 @@ pub struct ArchiveArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    pub(crate) place: PlaceFlags,
+    pub(crate) address: AddressFlags,
     #[command(flatten)]
     pub(crate) connect: Connect,
 }
@@ -126,12 +126,12 @@ impl ArchiveArguments {
 }
 
 pub(crate) async fn run(arguments: ArchiveArguments) -> Result<(), Failure> {
-    let place = arguments.place.place(arguments.to.as_deref())?.expect("--to or --catalog is required");
+    let address = arguments.address.address(arguments.to.as_deref())?.expect("--to or --catalog is required");
     let wanted = arguments.format.chosen()?;
     let client = arguments.connect.client().await?;
     let retry = arguments.retry(Progress::default());
     let mut source = Source { client, topic: arguments.topic.get().to_owned(), codec: None, retry };
-    let table = open_table(&arguments, &place, wanted, &mut source).await?;
+    let table = open_table(&arguments, &address, wanted, &mut source).await?;
 
     let signals = StopSignals::new()?;
     let (progress, line) = Progress::start("records", None);
@@ -169,12 +169,12 @@ pub(crate) async fn codec(
 /// Loads or creates the table, and gives the source the codec that its format needs.
 async fn open_table(
     arguments: &ArchiveArguments,
-    place: &Place,
+    address: &TableAddress,
     wanted: Option<Format>,
     source: &mut Source,
 ) -> Result<Table, Failure> {
     let topic = source.client.admin().describe_topic(&source.topic).await?;
-    let table = Table::load(place).await?;
+    let table = Table::load(address).await?;
     let format = match &table {
         Some(table) => archiver::stored_format(table)?,
         None => wanted.clone().unwrap_or(Format::Raw),
@@ -188,11 +188,11 @@ async fn open_table(
         table.iter().try_for_each(|table| archiver::check_registry(table, registry.is_some()))?;
         source.codec = Some(codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await?);
     }
-    if let Some(doubt) = source.doubt_about_registry().await?
+    if let Some(warning) = source.registry_warning().await?
         && !arguments.accept_loss
     {
         return Err(Failure::Unhealthy(format!(
-            "the registry has none of the schemas that the newest records name: {doubt}. Name the producers' registry with \
+            "the registry has none of the schemas that the newest records name: {warning}. Name the producers' registry with \
              --registry, or add --accept-loss to archive such records as bytes, without columns"
         )));
     }
@@ -201,14 +201,14 @@ async fn open_table(
 
     let (mut table, wanted) = match table {
         Some(table) => (table, wanted),
-        None => (create_table(place, source, (&format, registry), arguments).await?, Some(format)),
+        None => (create_table(address, source, (&format, registry), arguments).await?, Some(format)),
     };
     archiver::prepare_table(&mut table, &topic, wanted.as_ref(), arguments.options().decisions).await?;
     Ok(table)
 }
 
 async fn create_table(
-    place: &Place,
+    address: &TableAddress,
     source: &Source,
     (format, registry): (&Format, Option<String>),
     arguments: &ArchiveArguments,
@@ -222,13 +222,13 @@ async fn create_table(
     if !arguments.accept_loss {
         format::check_fit(source, &format).await?;
     }
-    let table = archiver::create_table(place, &source.topic, &format, registry).await?;
+    let table = archiver::create_table(address, &source.topic, &format, registry).await?;
     let hint = if format == Format::Raw {
         ": values stay bytes. A table with --format json or schema has columns"
     } else {
         ""
     };
-    eprintln!("created the table {place} in the format {}{hint}", format.name());
+    eprintln!("created the table {address} in the format {}{hint}", format.name());
     Ok(table)
 }
 

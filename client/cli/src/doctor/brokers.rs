@@ -68,7 +68,7 @@ pub(super) async fn advertised(
     let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), time_limit).await });
     let mut brokers = ReachedBrokers::new();
     for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
-        let finding = judge(broker, &all, first, steps, reached.as_ref());
+        let finding = finding_for(broker, &all, first, steps, reached.as_ref());
         if let Some(reached) = reached
             && finding.outcome != Outcome::Problem
         {
@@ -80,7 +80,13 @@ pub(super) async fn advertised(
 }
 
 /// Sums up the steps to a broker in one finding.
-fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, reached: Option<&Reached>) -> Finding {
+fn finding_for(
+    broker: &Broker,
+    all: &[Broker],
+    first: &Reached,
+    steps: Vec<Finding>,
+    reached: Option<&Reached>,
+) -> Finding {
     let id = broker.id;
     let address = broker.address();
     let advertises = format!("node {id} advertises {address}");

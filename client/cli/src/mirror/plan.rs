@@ -45,8 +45,9 @@ fn sum(plan: &MirrorPlan) -> String {
     {
         parts.extend(number.map(|number| count(number, noun)));
     }
-    let room = plan.free_bytes.map(|bytes| format!(". There is room for {}", human_size(bytes))).unwrap_or_default();
-    format!("{}{room}", parts.join(", "))
+    let free_space =
+        plan.free_bytes.map(|bytes| format!(". There is room for {}", human_size(bytes))).unwrap_or_default();
+    format!("{}{free_space}", parts.join(", "))
 }
 
 fn object(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Value {

@@ -71,7 +71,7 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     };
     // A reader that has gone must not hide that records are missing.
     let printed = print(&arguments, &promotion);
-    judge(&arguments, &promotion).and(printed)?;
+    check_outcome(&arguments, &promotion).and(printed)?;
 
     if !topics.is_empty()
         && !arguments.dry_run
@@ -203,7 +203,7 @@ fn end_row(end: &PartitionEnd) -> Vec<String> {
 }
 
 /// Says what happened, and returns the exit status.
-fn judge(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Failure> {
+fn check_outcome(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Failure> {
     let PromoteArguments { target, topics, dry_run, force, .. } = arguments;
     let subject = target.subject(topics);
     match promotion.outcome {

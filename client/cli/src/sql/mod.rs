@@ -18,7 +18,7 @@ use highwater_common::units;
 
 use self::duckdb::DuckDb;
 use self::views::Views;
-use crate::archive::{FormatFlags, PlaceFlags};
+use crate::archive::{AddressFlags, FormatFlags};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
@@ -91,7 +91,7 @@ pub struct SqlArguments {
     #[command(flatten)]
     registry: RegistryFlags,
     #[command(flatten)]
-    place: PlaceFlags,
+    address: AddressFlags,
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Loads the tables that the arguments name, and finds the topic of each.
 
 use highwater_archive::archiver::first_topic;
-use highwater_iceberg::{Place, Table};
+use highwater_iceberg::{Table, TableAddress};
 
 use super::SqlArguments;
 use crate::failure::Failure;
@@ -16,15 +16,15 @@ pub(super) struct QueriedTopic {
 pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<QueriedTopic>, Failure> {
     let mut inputs: Vec<_> =
         arguments.topics.all().into_iter().map(|topic| QueriedTopic { topic, table: None }).collect();
-    for place in arguments.place.places(&arguments.archive)? {
+    for address in arguments.address.addresses(&arguments.archive)? {
         if arguments.format.chosen()?.is_some() {
             let why = "a table has its own format and columns: remove --format and --column";
             return Err(Failure::Usage(why.to_owned()));
         }
-        let table = load(&place).await?;
+        let table = load(&address).await?;
         let input = input_of(&table, &mut inputs)?;
         if input.table.replace(table).is_some() {
-            return Err(Failure::Usage(format!("{place} is a second table for {}: name only one", input.topic)));
+            return Err(Failure::Usage(format!("{address} is a second table for {}: name only one", input.topic)));
         }
     }
 
@@ -36,13 +36,13 @@ pub(super) async fn inputs(arguments: &SqlArguments) -> Result<Vec<QueriedTopic>
     }
 }
 
-async fn load(place: &Place) -> Result<Table, Failure> {
-    let Some(table) = Table::load(place).await? else {
-        return Err(Failure::NotFound(format!("there is no table at {place}: `highwater archive` creates one")));
+async fn load(address: &TableAddress) -> Result<Table, Failure> {
+    let Some(table) = Table::load(address).await? else {
+        return Err(Failure::NotFound(format!("there is no table at {address}: `highwater archive` creates one")));
     };
     if table.is_restricted() {
         let why = "the catalog restricts what readers see of it, and this command cannot keep to that";
-        return Err(Failure::error(format!("cannot read {place}: {why}; use an engine that can")));
+        return Err(Failure::error(format!("cannot read {address}: {why}; use an engine that can")));
     }
     Ok(table)
 }

@@ -5,7 +5,7 @@ use highwater_archive::files::Writer;
 use highwater_archive::limits::COLUMNS;
 use highwater_archive::reader::{Decisions, Gap, IfUnreadable, Reader, Source};
 use highwater_archive::rows::Format;
-use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, doubts, guess_format};
+use highwater_archive::sql::{Bucket, CURRENT, Folder, FolderError, Script, caveats, guess_format};
 use highwater_archive::{Error, RetryPolicy};
 use highwater_bucket::s3::Keys;
 use highwater_common::position::{Position, check_not_deleted, resolve};
@@ -59,8 +59,8 @@ impl Views {
                 duckdb.require(Script::extensions(bucket.is_some())).await?;
             }
             folder.add_table(table, bucket).await.map_err(|error| explained(error, arguments))?;
-            for doubt in doubts(table).await? {
-                eprintln!("highwater: {topic}: {}", escaped(&doubt));
+            for caveat in caveats(table).await? {
+                eprintln!("highwater: {topic}: {}", escaped(&caveat));
             }
         }
 
@@ -128,8 +128,8 @@ fn warn_about_current_rows(arguments: &SqlArguments, topic: &str, script: &Scrip
                  may be outdated, unless the table has REPLICA IDENTITY FULL"
             ),
         }
-        for doubt in script.doubts() {
-            eprintln!("highwater: {view}: {}", escaped(doubt));
+        for caveat in script.caveats() {
+            eprintln!("highwater: {view}: {}", escaped(caveat));
         }
     } else if arguments.command.iter().any(|text| text.contains(&view)) {
         eprintln!(

@@ -99,15 +99,15 @@ impl KeptLetters {
         let (topic_id, partition) = (first.topic_id, first.partition);
 
         let mut letters = Vec::new();
-        let mut room = STEP_LETTERS;
-        while room > 0
+        let mut remaining = STEP_LETTERS;
+        while remaining > 0
             && let Some(range) =
                 self.ranges.pop_front_if(|range| (range.topic_id, range.partition) == (topic_id, partition))
         {
             let start = *range.offsets.start();
-            let last = start.saturating_add(room - 1).min(*range.offsets.end());
+            let last = start.saturating_add(remaining - 1).min(*range.offsets.end());
             letters.extend((start..=last).map(|offset| letter(&range, offset)));
-            room -= last - start + 1;
+            remaining -= last - start + 1;
             if let Some(rest) = within(&range, last.saturating_add(1), i64::MAX) {
                 self.ranges.push_front(rest);
             }

@@ -34,8 +34,10 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
     let mut without_heartbeats = Vec::new();
     for fault in faults {
         match *fault {
-            NodeFault::Deaf(node) => problems.push(deaf(node)),
-            NodeFault::Isolated(node) if !faults.contains(&NodeFault::Deaf(node)) => problems.push(isolated(node)),
+            NodeFault::ReceivesNothing(node) => problems.push(receives_nothing(node)),
+            NodeFault::Isolated(node) if !faults.contains(&NodeFault::ReceivesNothing(node)) => {
+                problems.push(isolated(node))
+            }
             NodeFault::SlowDisk(node) => problems.push(slow_disk(node)),
             NodeFault::SlowLinks(node) => problems.push(slow_links(node)),
             NodeFault::SecondCluster(node) => problems.push(second_cluster::stopped(node)),
@@ -53,7 +55,7 @@ pub(super) fn problems(faults: &BTreeSet<NodeFault>) -> Vec<Problem> {
     problems
 }
 
-fn deaf(node: i32) -> Problem {
+fn receives_nothing(node: i32) -> Problem {
     Problem {
         kind: Cause::Network,
         brokers: vec![node],

@@ -59,7 +59,7 @@ async fn in_turn(node: &Node<'_>, work: DiskWork, bytes: u64, piece: impl Future
     let is_next = || node.state().lines.next() == Some(&work);
     let patience = node.policy().patience();
     node.state().lines.join(work, work);
-    while !(is_next() && node.policy().has_room_for(bytes, node.now())) {
+    while !(is_next() && node.policy().admits(bytes, node.now())) {
         if !node.executor.wait_for(&node.turn_ended, patience).await && is_next() {
             node.policy().record_lost_patience();
         }

@@ -52,7 +52,7 @@ impl Cluster {
         for host in 0..self.nodes {
             let node = self.world.node(host);
             let node_id = node.identity().node_id;
-            if node.is_set_aside(node_id) {
+            if node.is_demoted(node_id) {
                 return Some("a node is demoted");
             }
             if !node.is_ready() || !observer.is_alive(node_id) {

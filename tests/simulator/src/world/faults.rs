@@ -18,7 +18,7 @@ use crate::tiering_thread::TieringThread;
 /// How often a stopping node checks whether it still leads something, 0.1 s apart.
 const HAND_OVERS: u32 = 20;
 /// Largest free space of a full disk.
-const ROOM: u64 = 200_000;
+const FREE_BYTES: u64 = 200_000;
 /// After this time, a process says that its disk is stuck.
 const STUCK_US: u64 = 10 * SECOND;
 
@@ -188,15 +188,15 @@ impl World {
 
     /// Fills a disk almost completely with other files.
     fn fill(&mut self, host: usize) {
-        let room = self.chance.below(ROOM);
-        self.leave_room(host, room);
+        let free_bytes = self.chance.below(FREE_BYTES);
+        self.leave_free_bytes(host, free_bytes);
     }
 
     /// Fills a disk with other files, except for this many bytes.
-    pub fn leave_room(&mut self, host: usize, room: u64) {
+    pub fn leave_free_bytes(&mut self, host: usize, free_bytes: u64) {
         let disk = &self.hosts[host].disk;
         let used = disk.space(DATA.as_ref()).map_or(0, |space| space.total - space.free);
-        self.hosts[host].limit(used + room);
+        self.hosts[host].limit(used + free_bytes);
     }
 
     /// Begins a planned stop. The node starts again within seconds.

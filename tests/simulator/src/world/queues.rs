@@ -403,7 +403,7 @@ impl World {
         let until = self.now_us + DRAIN_US;
         while self.now_us < until {
             if let Some(failed) = self.failed_records(queue)? {
-                return self.queue_history.judge((queue, generation), &failed, records);
+                return self.queue_history.verify((queue, generation), &failed, records);
             }
             self.live(MOMENT_MS)?;
         }

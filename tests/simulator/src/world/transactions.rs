@@ -194,7 +194,7 @@ impl World {
                 self.history.fetched(&session.id, offset);
             }
         }
-        self.history.judge(log_starts)
+        self.history.verify(log_starts)
     }
 
     /// Checks that a node had no hanging transaction to abort. Only schedules create one.

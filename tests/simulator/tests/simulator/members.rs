@@ -278,16 +278,16 @@ fn a_partition_that_moved_needs_nobody_that_it_left() {
 fn a_node_hears_of_its_cluster_again_when_the_controllers_log_failed() {
     let story = |world: &mut World| {
         again(world, 3, |world, place, leader| {
-            let deaf = (leader + 1) % 3;
-            world.fail_controller(deaf);
+            let uninformed = (leader + 1) % 3;
+            world.fail_controller(uninformed);
             world.live(1000)?;
-            world.move_to(place, &[leader, deaf]);
+            world.move_to(place, &[leader, uninformed]);
             world.live(1000)?;
-            if world.wait(20_000, |world| world.is_up_to_date(deaf))? {
+            if world.wait(20_000, |world| world.is_up_to_date(uninformed))? {
                 world.move_to(place, &[0, 1, 2]);
                 return world.live(3000);
             }
-            Err(Violation(format!("host {deaf} does not know the controller's decisions")))
+            Err(Violation(format!("host {uninformed} does not know the controller's decisions")))
         })
     };
     check::<Bug>(story, 3, &[]);

@@ -89,7 +89,7 @@ fn a_drained_node_gets_no_leadership_from_a_node_that_has_missed_the_drain() -> 
     expect(&mut world, 30, "the replicas have moved", is_at_rest)?;
 
     world.trouble_from(DEMOTED, LinkTrouble::Blocked);
-    expect(&mut world, 20, "the node is demoted", |world| world.node(DEMOTED).is_set_aside(node_id(DEMOTED)))?;
+    expect(&mut world, 20, "the node is demoted", |world| world.node(DEMOTED).is_demoted(node_id(DEMOTED)))?;
     world.end_slowness();
     world.live(4000)?;
 
@@ -104,7 +104,7 @@ fn a_drained_node_gets_no_leadership_from_a_node_that_has_missed_the_drain() -> 
     let term = world.term(DEMOTED, place);
     world.live(5000)?;
     let demoted = world.node(DEMOTED);
-    assert!(demoted.is_set_aside(node_id(DEMOTED)));
+    assert!(demoted.is_demoted(node_id(DEMOTED)));
     assert_eq!(demoted.image().operations.mode(node_id(DRAINED)), Mode::Active);
     assert_eq!(world.term(DEMOTED, place), term);
 
@@ -123,7 +123,7 @@ fn a_follower_leaves_room_for_the_controllers_log() -> Result<(), Violation> {
     world.live(2000)?;
     world.drain(host)?;
     world.live(2000)?;
-    world.leave_room(host, 12_000);
+    world.leave_free_bytes(host, 12_000);
     let reason = |world: &World| world.node(host).partition(place.0, place.1)?.state().offline;
     expect(&mut world, 30, "the follower goes offline", |world| reason(world).is_some())?;
     assert!(reason(&world).is_some_and(|reason| reason.contains("left for records")), "{:?}", reason(&world));

@@ -128,10 +128,10 @@ fn a_leader_whose_large_packets_are_lost_steps_down_until_they_arrive() {
         write(&mut world, places[0], 2000, Acks::All)?;
         world.wait_for_another(0, places[0], 5000)?;
         // A fault of a few seconds ended before that, so the leadership came back in time for the next one.
-        ensure(world.wait(300, |world| world.node(0).is_set_aside(1))?, "it is not demoted")?;
+        ensure(world.wait(300, |world| world.node(0).is_demoted(1))?, "it is not demoted")?;
         ensure(!world.wait(40_000, |world| world.serves(0, places[0]))?, "it leads again")?;
         ensure(faults(&world, 1) == [2, 3].map(|to| NodeFault::LostEntries { from: 1, to }), "the cause is unknown")?;
-        ensure(!world.node(1).is_set_aside(2), "a healthy node is demoted")?;
+        ensure(!world.node(1).is_demoted(2), "a healthy node is demoted")?;
 
         world.end_slowness();
         ensure(world.wait(30_000, |world| world.serves(0, places[0]))?, "it never leads again")?;
@@ -182,7 +182,7 @@ fn slow_links_cost_the_leaderships_but_no_acknowledged_record() {
 }
 
 fn is_any_demoted(world: &World) -> bool {
-    (1..=3).any(|node_id| world.node(0).is_set_aside(node_id))
+    (1..=3).any(|node_id| world.node(0).is_demoted(node_id))
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn a_node_that_hears_nobody_sends_clients_away_unless_the_others_are_down() {
         )?;
         ensure(world.wait(4000, |world| world.node(2).is_deposed())?, "it keeps its clients")?;
         ensure(world.wait(11_000, |world| world.is_fenced(2))?, "clients are still sent to it")?;
-        ensure(faults(&world, 0) == [NodeFault::Deaf(3)], "the cause is unknown")?;
+        ensure(faults(&world, 0) == [NodeFault::ReceivesNothing(3)], "the cause is unknown")?;
         world.end_slowness();
         ensure(world.wait(3000, |world| !world.is_fenced(2))?, "it does not come back")?;
 

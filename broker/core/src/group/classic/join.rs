@@ -56,7 +56,7 @@ pub(in crate::group) fn check_join(request: &JoinGroupRequest, config: &GroupCon
 impl ClassicGroup {
     pub(in crate::group) fn join(&mut self, join: Join, token: Token, at: Context<'_>, out: &mut Decision) {
         let id = join.request.member_id.clone();
-        if !self.has_room_for(&id, at.config.max_size) {
+        if !self.admits_member(&id, at.config.max_size) {
             if self.members.contains_key(&id) {
                 self.remove_and_rebalance(&id, at, out);
             }
@@ -316,7 +316,7 @@ impl ClassicGroup {
         }
     }
 
-    fn has_room_for(&self, id: &str, max_size: usize) -> bool {
+    fn admits_member(&self, id: &str, max_size: usize) -> bool {
         let is_here = self.members.contains_key(id);
         match self.state {
             ClassicState::Empty => true,

@@ -40,7 +40,7 @@ pub(in crate::group) fn join(
     let id = if is_unknown { &join.new_member_id } else { &request.member_id };
     let instance = request.group_instance_id.as_deref();
 
-    group.check_room(id, instance, at.config.consumer.max_size).map_err(|rejection| rejection.code)?;
+    group.check_max_size(id, instance, at.config.consumer.max_size).map_err(|rejection| rejection.code)?;
     if !group.supports(&request.protocol_type, &request.protocols) {
         return Err(ErrorCode::InconsistentGroupProtocol);
     }

@@ -168,7 +168,7 @@ pub(in crate::group) fn heartbeat(
 ) -> Result<ConsumerGroupHeartbeatResponse, GroupError> {
     let ConsumerHeartbeat { request, new_member_id, viewer, .. } = heartbeat;
     let instance = request.instance_id.as_deref();
-    group.check_room(&request.member_id, instance, at.config.consumer.max_size)?;
+    group.check_max_size(&request.member_id, instance, at.config.consumer.max_size)?;
 
     let id = if request.member_id.is_empty() { new_member_id } else { &request.member_id };
     let owned = request.topic_partitions.as_deref();

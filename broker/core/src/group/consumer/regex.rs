@@ -48,14 +48,14 @@ pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Memb
     }
     if group.regex_subscriber_count(&member.regex) == 0 {
         check(&member.regex)?;
-        check_room(group, before)?;
+        check_regex_count(group, before)?;
     }
     Ok(RegexChange::Unresolved)
 }
 
 /// Rejects an expression that exceeds the group's limit. The member's old expression does not count if no other member uses
 /// it.
-fn check_room(group: &ConsumerGroup, before: &Member) -> Result<(), GroupError> {
+fn check_regex_count(group: &ConsumerGroup, before: &Member) -> Result<(), GroupError> {
     let freed = usize::from(group.regex_subscriber_count(&before.regex) == 1);
     if group.regex_subscribers.len() - freed < MAX_REGEXES {
         return Ok(());

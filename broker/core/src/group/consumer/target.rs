@@ -94,7 +94,7 @@ impl ConsumerGroup {
     }
 
     /// Rejects a new member if the group is full.
-    pub(super) fn check_room(&self, id: &str, instance: Option<&str>, max_size: usize) -> Result<(), GroupError> {
+    pub(super) fn check_max_size(&self, id: &str, instance: Option<&str>, max_size: usize) -> Result<(), GroupError> {
         let is_known = self.members.contains_key(id)
             || instance.is_some_and(|instance| self.static_members.contains_key(instance));
         if is_known || self.members.len() < max_size {

@@ -55,45 +55,45 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&ShareSubscriber, 
     let sharing = members.len().div_ceil(partitions.len());
     let mut free: BTreeMap<PartitionId, usize> = partitions.iter().map(|partition| (*partition, sharing)).collect();
 
-    // `room` counts the places that each member can still take. They are spread evenly.
+    // `capacity` counts the places that each member can still take. They are spread evenly.
     let places = sharing * partitions.len();
     let count = members.len();
-    let mut room: Vec<usize> = Vec::with_capacity(count);
+    let mut capacity: Vec<usize> = Vec::with_capacity(count);
     for member in 0..count {
-        let first_place = (places * member).div_ceil(count);
-        let end_place = (places * (member + 1)).div_ceil(count);
-        room.push(end_place - first_place);
+        let first_slot = (places * member).div_ceil(count);
+        let end_slot = (places * (member + 1)).div_ceil(count);
+        capacity.push(end_slot - first_slot);
     }
 
     // Members first keep the partitions that they have.
-    for ((member, target), room) in members.iter_mut().zip(&mut room) {
+    for ((member, target), capacity) in members.iter_mut().zip(&mut capacity) {
         for topic_id in topics.keys() {
             for index in member.assigned.get(topic_id).into_iter().flatten() {
                 let Some(free) = free.get_mut(&(*topic_id, *index)) else { continue };
-                if *free > 0 && *room > 0 {
+                if *free > 0 && *capacity > 0 {
                     target.entry(*topic_id).or_default().insert(*index);
                     *free -= 1;
-                    *room -= 1;
+                    *capacity -= 1;
                 }
             }
         }
     }
 
     // The members take turns. A place stays free if all members with room have its partition already.
-    let mut turns: VecDeque<usize> = (0..count).filter(|member| room[*member] > 0).collect();
+    let mut waiting: VecDeque<usize> = (0..count).filter(|member| capacity[*member] > 0).collect();
     for ((topic_id, index), free) in free {
         for _ in 0..free {
-            let turn = turns.iter().position(|member| {
+            let next = waiting.iter().position(|member| {
                 let (_, target) = &members[*member];
                 target.get(&topic_id).is_none_or(|own| !own.contains(&index))
             });
-            let Some(member) = turn.and_then(|turn| turns.remove(turn)) else { break };
+            let Some(member) = next.and_then(|next| waiting.remove(next)) else { break };
 
             let (_, target) = &mut members[member];
             target.entry(topic_id).or_default().insert(index);
-            room[member] -= 1;
-            if room[member] > 0 {
-                turns.push_back(member);
+            capacity[member] -= 1;
+            if capacity[member] > 0 {
+                waiting.push_back(member);
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::controller::image::Image;
 use crate::group::consumer::GroupError;
 use crate::group::{Decision, GroupMachine};
 use crate::machine::LeaderContext;
-use crate::memory::MemoryRoom;
+use crate::memory::MemoryPressure;
 use crate::queue::{
     DelayedRecord, FailedRange, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation,
     StoreRequest, StoreResult,
@@ -31,7 +31,7 @@ const INLINE_RANGES: usize = 8;
 struct StoreDraft<'a> {
     machine: &'a GroupMachine,
     image: &'a Image,
-    memory: MemoryRoom,
+    memory: MemoryPressure,
     /// The generation of whatever is created.
     generation: Generation,
     groups: BTreeMap<String, ShareGroup>,
@@ -117,9 +117,9 @@ impl<'a> StoreDraft<'a> {
 
     fn has_memory_for(&self, id: &QueueId) -> bool {
         match self.memory {
-            MemoryRoom::Enough => true,
-            MemoryRoom::Short => self.machine.groups.contains_key(&id.group),
-            MemoryRoom::Full => self.stored(&id.group).queue((id.topic_id, id.partition)).is_some(),
+            MemoryPressure::Enough => true,
+            MemoryPressure::Short => self.machine.groups.contains_key(&id.group),
+            MemoryPressure::Full => self.stored(&id.group).queue((id.topic_id, id.partition)).is_some(),
         }
     }
 

@@ -64,14 +64,14 @@ impl GroupMachine {
             // An id stays until nothing is found, because each tombstone may turn further records into leftovers.
             ids.retain(|id| {
                 let before = out.changes.len();
-                let room = MAX_CHANGES_PER_BATCH.saturating_sub(before);
-                if room == 0 {
+                let changes_left = MAX_CHANGES_PER_BATCH.saturating_sub(before);
+                if changes_left == 0 {
                     return true;
                 }
 
                 let queues = self.queues_of(id);
                 let deleted = queues.deleted_topics(image).map(|topic_id| Change::share_topic(id, topic_id, None));
-                out.changes.extend(deleted.chain(queues.leftovers(id)).take(room));
+                out.changes.extend(deleted.chain(queues.leftovers(id)).take(changes_left));
                 out.changes.len() > before
             });
         }

@@ -25,7 +25,7 @@ use highwater_core::controller::image::{Image, Listener, LogEnd, ResourceType};
 use highwater_core::controller::registration::Registration;
 use highwater_core::controller::{ControllerMachine, Request, forward, reassignment};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::memory::MemoryRoom;
+use highwater_core::memory::MemoryPressure;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Timestamp};
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_protocol::message::delete_topics_request::DeleteTopicState;
@@ -94,7 +94,7 @@ impl TestController {
             folded: self.last(),
             in_sync: 1,
             voters: 1,
-            memory: MemoryRoom::Enough,
+            memory: MemoryPressure::Enough,
             config: &config,
             cluster: &Cluster::default(),
         };

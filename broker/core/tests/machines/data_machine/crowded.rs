@@ -119,7 +119,7 @@ fn time_without_a_leader_makes_no_producer_idle() {
 fn without_memory_a_new_producer_waits_and_none_that_may_retry_is_forgotten() {
     let mut partition = TestPartition::new();
     partition.send_once_each(0..3);
-    partition.memory = MemoryRoom::Full;
+    partition.memory = MemoryPressure::Full;
     partition.machine.expire_soon(Monotonic(0));
 
     partition.pass_seconds(355);

@@ -134,7 +134,7 @@ impl Pass<'_> {
         self.check_logins(&entries);
         let image = self.shell.image();
         let ours = image.broker_settings(self.shell.config.node_id, self.shell.node.static_config());
-        for (severity, kind, name, message) in judge(&entries, &ours) {
+        for (severity, kind, name, message) in compare_settings(&entries, &ours) {
             self.note(severity, kind, name, &message);
         }
         Ok(())
@@ -142,7 +142,10 @@ impl Pass<'_> {
 }
 
 /// Returns the findings about the settings of a broker of the source, compared with `ours`.
-fn judge<'a>(entries: &'a [ConfigEntry], ours: &BrokerSettings<'_>) -> Vec<(Severity, FindingKind, &'a str, String)> {
+fn compare_settings<'a>(
+    entries: &'a [ConfigEntry],
+    ours: &BrokerSettings<'_>,
+) -> Vec<(Severity, FindingKind, &'a str, String)> {
     let mut findings = Vec::new();
     for ConfigEntry { name, value, .. } in entries.iter().filter(|entry| !entry.is_default) {
         let value = value.as_deref().unwrap_or_default();
@@ -206,7 +209,7 @@ mod tests {
             ("broker num.partitions=1", ""),
             ("broker num.io.threads=16", ""),
         ] {
-            let found: String = judge(&[entry(line)], &BrokerSettings::at_start(&Default::default()))
+            let found: String = compare_settings(&[entry(line)], &BrokerSettings::at_start(&Default::default()))
                 .into_iter()
                 .map(|(.., message)| message)
                 .collect();

@@ -1,6 +1,6 @@
 //! The warnings about what all clients of a node share. Each begins before anybody is rejected.
 
-use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
+use highwater_core::memory::{MemoryPressure, MemoryUse, StateKind};
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_services::base::memory::{self, MemoryUser};
 use highwater_services::memory_users::breakdown;
@@ -143,13 +143,13 @@ fn refused_job() -> Option<String> {
 
 fn large_state(shell: &Shell, kind: StateKind) -> Option<String> {
     let used = shell.node.state_use(kind);
-    let consequence = match (kind, used.room) {
-        (_, MemoryRoom::Enough) if !is_near(used.bytes, used.max_bytes) => return None,
-        (_, MemoryRoom::Enough) | (StateKind::Transactions, MemoryRoom::Short) => "new ones may have to wait",
-        (StateKind::Producers, MemoryRoom::Short) => "idle ones are forgotten early",
-        (StateKind::Transactions, MemoryRoom::Full) => "new ids wait",
-        (StateKind::Producers, MemoryRoom::Full) | (StateKind::Groups, MemoryRoom::Short) => "new ones wait",
-        (StateKind::Groups, MemoryRoom::Full) => "new groups, members and offsets wait",
+    let consequence = match (kind, used.pressure) {
+        (_, MemoryPressure::Enough) if !is_near(used.bytes, used.max_bytes) => return None,
+        (_, MemoryPressure::Enough) | (StateKind::Transactions, MemoryPressure::Short) => "new ones may have to wait",
+        (StateKind::Producers, MemoryPressure::Short) => "idle ones are forgotten early",
+        (StateKind::Transactions, MemoryPressure::Full) => "new ids wait",
+        (StateKind::Producers, MemoryPressure::Full) | (StateKind::Groups, MemoryPressure::Short) => "new ones wait",
+        (StateKind::Groups, MemoryPressure::Full) => "new groups, members and offsets wait",
     };
 
     // The budget of a small kind of state shrinks when something else fills the node.

@@ -45,7 +45,7 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
              that has it, as with `highwater certificates DIR --renew --host {host}`"
         )
     }));
-    if shell.node.is_set_aside(config.node_id) {
+    if shell.node.is_demoted(config.node_id) {
         warnings.push(
             "leaves its leaderships to other nodes because of a slow disk or a broken link, as far as it has working links with \
              them: it gets them back once it has \

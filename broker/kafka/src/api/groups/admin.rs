@@ -43,7 +43,7 @@ fn ask_coordinators<R: TypedRequest<Request>, M: Message + Send + 'static, F: Fu
     let owned_context = context.clone();
     context.respond_exclusively(async move {
         let shell = &owned_context.shell;
-        let submitting = shell.broad_requests.run(owned_context.response_party(), |_memory| {
+        let submitting = shell.broad_requests.run(owned_context.response_caller_id(), |_memory| {
             let mut actions = Actions::default();
             let waiting = submit_each(&owned_context, groups, operation, request, &mut actions);
             actions.run(&shell.notifiers);

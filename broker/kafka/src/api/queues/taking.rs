@@ -121,7 +121,7 @@ impl Taking<'_> {
                     // Others can use the memory while this request waits.
                     context.count_response(0);
                 }
-                context.shell.queues.wait_for_next_looks(context.party(self.group)).await;
+                context.shell.queues.wait_for_next_looks(context.caller_id(self.group)).await;
             }
 
             let result = match open(&rights, self.group, partition, self.origin) {

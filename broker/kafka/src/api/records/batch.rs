@@ -13,7 +13,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::filter::renumbered;
 use highwater_protocol::records::stream::RecordStream;
 
-use super::decompression_turn;
+use super::decompression_budget;
 use super::record_check::{BatchError, RecordCheck};
 
 /// Bytes that may be decompressed on a thread that serves sockets. This takes about a millisecond.
@@ -21,7 +21,7 @@ pub(super) const INFLATED_HERE: usize = 1 << 20;
 /// A compressed batch above this size hardly ever stays within [`INFLATED_HERE`].
 const COMPRESSED_HERE: usize = INFLATED_HERE / 4;
 /// Bytes that may be decompressed in one turn of a producer on a thread for heavy work.
-const INFLATED_IN_TURN: usize = 64 << 20;
+const INFLATED_PER_JOB: usize = 64 << 20;
 
 /// How much work [`prepare`] may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,7 +29,7 @@ pub(super) enum WorkLimit {
     /// Only work that takes about as long as the rest of a request.
     Small,
     /// All work for a batch whose records are no larger than clients usually make them.
-    Turn,
+    Usual,
     /// All work that is necessary.
     Unlimited,
 }
@@ -73,8 +73,8 @@ pub(super) fn prepare(
     let topic_limit = if needs_records { config.max_decompressed_bytes } else { usize::MAX };
     let limit = match work_limit {
         WorkLimit::Small if producer_codec != Compression::None => topic_limit.min(INFLATED_HERE),
-        WorkLimit::Turn if producer_codec != Compression::None => topic_limit.min(INFLATED_IN_TURN),
-        WorkLimit::Small | WorkLimit::Turn | WorkLimit::Unlimited => topic_limit,
+        WorkLimit::Usual if producer_codec != Compression::None => topic_limit.min(INFLATED_PER_JOB),
+        WorkLimit::Small | WorkLimit::Usual | WorkLimit::Unlimited => topic_limit,
     };
     let check = match check_records(&batch, &header, config, clock, limit) {
         Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < topic_limit => {
@@ -125,7 +125,7 @@ fn check_records(
     let mut stream = RecordCheck::strict(RecordStream::new(header, payload, limit)?, config);
     let checked = RecordCheck::of(&mut stream, header, config, clock);
     // A codec may have decompressed megabytes beyond the record that failed.
-    decompression_turn::count(if checked.is_ok() { stream.decompressed_bytes() } else { INFLATED_HERE });
+    decompression_budget::count(if checked.is_ok() { stream.decompressed_bytes() } else { INFLATED_HERE });
     checked
 }
 
@@ -211,11 +211,11 @@ mod tests {
         let bomb = builder.build().expect("builds");
         let compacted = [("cleanup.policy", "compact")];
         assert!(prepared(bomb.clone(), &compacted, WorkLimit::Small).is_none());
-        assert!(prepared(bomb, &compacted, WorkLimit::Turn).is_some());
+        assert!(prepared(bomb, &compacted, WorkLimit::Usual).is_some());
         let small = batch(Compression::None, &[WALL], WALL);
         let packs = [("compression.type", "zstd"), ("compression.zstd.level", "22")];
         assert!(prepared(small.clone(), &packs, WorkLimit::Small).is_none());
-        let (_, header, _) = prepared(small, &packs, WorkLimit::Turn).expect("is done");
+        let (_, header, _) = prepared(small, &packs, WorkLimit::Usual).expect("is done");
         assert_eq!(header.compression(), Ok(Compression::Zstd));
     }
 
@@ -236,7 +236,7 @@ mod tests {
             // This also computes the CRC.
             stamp_max_timestamp(&mut sent, Timestamp(WALL + 1));
 
-            let (stored, ..) = prepared(sent, &[], WorkLimit::Turn).expect("is done");
+            let (stored, ..) = prepared(sent, &[], WorkLimit::Usual).expect("is done");
             assert_eq!(stored, usual, "{codec:?}");
         }
     }
@@ -245,9 +245,9 @@ mod tests {
     #[test]
     fn a_huge_batch_does_not_fit_into_a_turn() {
         let mut builder = BatchBuilder::new(Compression::Zstd);
-        builder.push(&Record { value: Some(vec![0; INFLATED_IN_TURN].into()), ..Record::default() });
+        builder.push(&Record { value: Some(vec![0; INFLATED_PER_JOB].into()), ..Record::default() });
         let huge = builder.build().expect("builds");
-        assert!(prepared(huge.clone(), &[], WorkLimit::Turn).is_none());
+        assert!(prepared(huge.clone(), &[], WorkLimit::Usual).is_none());
         assert!(prepared(huge, &[], WorkLimit::Unlimited).is_some());
     }
 }

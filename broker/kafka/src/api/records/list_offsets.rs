@@ -134,10 +134,10 @@ async fn search(context: &RequestContext, lookup: OffsetLookup) -> Result<FoundO
     let found = match lookup {
         OffsetLookup::Known(found) => return Ok(found),
         OffsetLookup::Search(partition, offsets, Some(timestamp)) => {
-            reads.find_timestamp(context.party(&partition.key().topic), &partition, offsets, timestamp).await?
+            reads.find_timestamp(context.caller_id(&partition.key().topic), &partition, offsets, timestamp).await?
         }
         OffsetLookup::Search(partition, offsets, None) => {
-            reads.find_max_timestamp(context.party(&partition.key().topic), &partition, offsets).await?
+            reads.find_max_timestamp(context.caller_id(&partition.key().topic), &partition, offsets).await?
         }
     };
     let Some(TimedRecord { offset, timestamp, epoch }) = found else { return Ok(NOTHING) };

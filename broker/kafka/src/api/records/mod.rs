@@ -2,7 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod commit_deadline;
-mod decompression_turn;
+mod decompression_budget;
 pub(crate) mod delete;
 mod disk_limit;
 pub(crate) mod fetch;

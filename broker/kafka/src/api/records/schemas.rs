@@ -47,13 +47,13 @@ impl<'a> Validator<'a> {
         batch: &mut BytesMut,
     ) -> Result<Option<Objection>, RecordsError> {
         let mut limit = config.max_decompressed_bytes.min(FIRST_LIMIT);
-        let party = self.context.party(topic);
+        let caller_id = self.context.caller_id(topic);
         loop {
             let shell = Arc::clone(&self.context.shell);
             let topic = Arc::clone(topic);
             let own_config = Arc::clone(config);
             let lent = std::mem::take(batch);
-            let validating = self.context.shell.heavy.run(party, limit, move || {
+            let validating = self.context.shell.heavy.run(caller_id, limit, move || {
                 let verdict = validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit);
                 (verdict, lent)
             });

@@ -21,7 +21,7 @@ use highwater_protocol::message::Message;
 use highwater_protocol::wire::Chunk;
 use highwater_services::base::broad_requests::SharedRequest;
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::sharing::{Party, Permit};
+use highwater_services::base::sharing::{CallerId, Permit};
 use highwater_services::config::listeners::other_name;
 use highwater_services::security::Session;
 use highwater_services::security::access::Requester;
@@ -141,20 +141,20 @@ impl RequestContext {
     }
 
     /// Returns the identity under which the client gets its fair share of work on a topic.
-    pub(crate) fn party(&self, topic: &str) -> Party {
-        Party::new(self.session.user(), topic, &self.client_id)
+    pub(crate) fn caller_id(&self, topic: &str) -> CallerId {
+        CallerId::new(self.session.user(), topic, &self.client_id)
     }
 
     /// Returns the identity under which the client gets its fair share of the memory for responses.
-    pub(crate) fn response_party(&self) -> Party {
-        Party::new(self.session.user(), (self.key.number(), &self.client_id), self.client.connection.number)
+    pub(crate) fn response_caller_id(&self) -> CallerId {
+        CallerId::new(self.session.user(), (self.key.number(), &self.client_id), self.client.connection.number)
     }
 
     /// Waits for the memory of a response, unless that is small or has some already. Only the future of a response may call this: it
     /// runs when its response is the next to be written.
     pub(crate) async fn reserve_response(&self, bytes: usize) {
         if bytes > READ_BYTES && self.response_memory.lock().is_none() {
-            let memory = self.shell.budget.responses.take(self.response_party(), bytes).await;
+            let memory = self.shell.budget.responses.take(self.response_caller_id(), bytes).await;
             *self.response_memory.lock() = Some(memory);
         }
     }
@@ -177,7 +177,7 @@ impl RequestContext {
         if bytes <= READ_BYTES {
             *memory = None;
         } else {
-            memory.get_or_insert_with(|| self.shell.budget.responses.empty(self.response_party())).resize(bytes);
+            memory.get_or_insert_with(|| self.shell.budget.responses.empty(self.response_caller_id())).resize(bytes);
         }
     }
 
@@ -263,7 +263,7 @@ impl RequestContext {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
             let build_response = |memory| context.encode_counted(&body(&context), memory);
-            context.shell.broad_requests.run(context.response_party(), build_response).await
+            context.shell.broad_requests.run(context.response_caller_id(), build_response).await
         }))
     }
 
@@ -276,7 +276,7 @@ impl RequestContext {
         let started = Instant::now();
         Answer::Exclusive(Box::pin(async move {
             let build_response = |memory| body.map(|body| context.encode_counted(&body, memory));
-            let response = context.shell.broad_requests.run_listing(context.response_party(), build_response).await;
+            let response = context.shell.broad_requests.run_listing(context.response_caller_id(), build_response).await;
             context.shell.metrics.record_response(M::KEY, started.elapsed());
             response
         }))
@@ -298,8 +298,8 @@ impl RequestContext {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
             let encode_whole = || concatenated(&context.encode(&body(&context), Vec::new()).chunks);
-            let party = context.response_party();
-            let (mut shared, memory) = context.shell.broad_requests.run_shared(party, question, encode_whole).await;
+            let caller_id = context.response_caller_id();
+            let (mut shared, memory) = context.shell.broad_requests.run_shared(caller_id, question, encode_whole).await;
 
             // Only the correlation id differs between the clients.
             let mut start = BytesMut::from(&shared.split_to(LENGTH_BYTES)[..]);

@@ -63,10 +63,10 @@ fn answer(context: &RequestContext, request: &DescribeTopicPartitionsRequest) ->
         Some(cursor) => (cursor.topic_name.clone(), usize::try_from(cursor.partition_index).unwrap_or(0)),
         None => (String::new(), 0),
     };
-    let mut room = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS);
+    let mut partitions_left = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS);
     for name in names.into_iter().filter(|name| *name >= from_name) {
         let first = if name == from_name { from_index } else { 0 };
-        if room == 0 {
+        if partitions_left == 0 {
             body.next_cursor = Some(cursor_at(name, first));
             break;
         }
@@ -88,10 +88,10 @@ fn answer(context: &RequestContext, request: &DescribeTopicPartitionsRequest) ->
             continue;
         };
 
-        let page = listed.iter().skip(first).take(room);
+        let page = listed.iter().skip(first).take(partitions_left);
         let partitions: Vec<_> = page.map(|partition| described(&context.shell, topic, partition)).collect();
         let next = first + partitions.len();
-        room -= partitions.len();
+        partitions_left -= partitions.len();
         body.topics.push(DescribeTopicPartitionsResponseTopic {
             error_code: 0,
             name: Some(name.clone()),

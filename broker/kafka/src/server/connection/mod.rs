@@ -24,7 +24,7 @@ use highwater_services::base::admission::Share;
 use highwater_services::base::counters::CountedClient;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::memory::Reservation;
-use highwater_services::base::sharing::{Party, Permit};
+use highwater_services::base::sharing::{CallerId, Permit};
 use highwater_services::security::{Session, SessionEnd};
 use highwater_services::shell::{RemoteClient, Shell};
 use tokio::sync::watch;
@@ -117,7 +117,7 @@ struct Connection {
     /// Since when the buffer has been large.
     large_since: Instant,
     /// The identity under which the connection gets its fair share of request memory.
-    party: Party,
+    caller_id: CallerId,
     /// The permit for a read buffer of `WIDE_READ_BYTES`, held from a large read until the buffer is freed.
     wide_reads: Option<Permit>,
     pending: VecDeque<PendingRequest>,
@@ -155,7 +155,7 @@ pub(crate) async fn serve(
         }
     };
     let mut connection = Connection {
-        party: Party::new(session.user(), &session.host, client.connection.number),
+        caller_id: CallerId::new(session.user(), &session.host, client.connection.number),
         large_since: Instant::now(),
         stream,
         client,
@@ -245,7 +245,7 @@ impl Connection {
             if !ready.is_empty() {
                 let memory: Vec<Box<Permit>> = ready.iter_mut().filter_map(|response| response.memory.take()).collect();
                 let overstayed =
-                    async { self.shell.budget.responses.overstayed(memory[0].party(), Instant::now()).await };
+                    async { self.shell.budget.responses.overstayed(memory[0].caller_id(), Instant::now()).await };
                 tokio::select! {
                     biased;
                     written = self.stream.write_all(ready) => match written {
@@ -575,7 +575,7 @@ impl Connection {
                 self.reserve_for_arriving().await?;
                 if self.lacks_memory { Ok(()) } else { self.fill() }
             }
-            () = self.shell.budget.memory.overstayed(self.party, self.large_since), if holds_memory => {
+            () = self.shell.budget.memory.overstayed(self.caller_id, self.large_since), if holds_memory => {
                 Err(CloseReason::HoldsMemory)
             }
             () = alarm => {

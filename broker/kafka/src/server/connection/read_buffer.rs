@@ -99,7 +99,7 @@ impl Connection {
     /// Returns whether this connection has a permit for a large read buffer, acquiring one if it is free.
     fn try_widen(&mut self) -> bool {
         if self.wide_reads.is_none() {
-            self.wide_reads = self.shell.budget.wide_reads.try_take(self.party, 1);
+            self.wide_reads = self.shell.budget.wide_reads.try_take(self.caller_id, 1);
         }
         self.wide_reads.is_some()
     }
@@ -158,7 +158,7 @@ impl Connection {
         if bytes <= SMALL_BYTES && self.pending.is_empty() {
             return Ok(());
         }
-        let permit = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.party));
+        let permit = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.caller_id));
         let is_reserved = self.reservation.is_some() && permit.amount() > 0;
         if is_reserved || permit.amount() >= bytes || permit.try_resize(bytes) {
             return Ok(());

@@ -92,7 +92,7 @@ impl BackupTasks {
                 },
             ));
         }
-        TaskResponse { partitions, room_bytes: free_bytes_for_restores(&local.store) }
+        TaskResponse { partitions, free_bytes: free_bytes_for_restores(&local.store) }
     }
 
     /// Panics if a task reports on another partition, or is of a kind that is answered at once.

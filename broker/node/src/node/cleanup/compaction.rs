@@ -112,8 +112,8 @@ impl Compactions {
                     tracing::warn!(replica = %key, "cannot compact: the keys of one batch do not fit into log.cleaner.dedupe.buffer.size; raise that setting");
                 }
                 Ok(CompactionResult { segments: 0, needed_bytes: Some(needed_bytes), .. }) => {
-                    let room_bytes = next.bounds.free_bytes;
-                    tracing::warn!(replica = %key, needed_bytes, room_bytes, "cannot compact: the new segment does not fit on the disk; free space");
+                    let free_bytes = next.bounds.free_bytes;
+                    tracing::warn!(replica = %key, needed_bytes, free_bytes, "cannot compact: the new segment does not fit on the disk; free space");
                 }
                 // Memory may be enough for a retry and not for a pass. That must not keep the cleaner busy.
                 Ok(CompactionResult { segments: 0, .. }) if new_unread.is_some() => {}

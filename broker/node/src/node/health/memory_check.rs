@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use highwater_core::controller::Request;
-use highwater_core::memory::{MemoryRoom, MemoryUse, StateKind};
+use highwater_core::memory::{MemoryPressure, MemoryUse, StateKind};
 use highwater_protocol::ids::Monotonic;
 use highwater_protocol::records::memory::ReservedMemory;
 use parking_lot::Mutex;
@@ -31,7 +31,7 @@ impl MemoryCheck {
     pub(crate) fn check(&self, local: &LocalNode, now: Monotonic, outbox: &mut dyn Outbox) {
         count_objects(local);
         self.log_short_memory(&local.context, now);
-        if local.context.memory.least_room(StateKind::Producers, |_| true) == MemoryRoom::Enough {
+        if local.context.memory.worst_pressure(StateKind::Producers, |_| true) == MemoryPressure::Enough {
             return;
         }
 
@@ -68,7 +68,7 @@ impl MemoryCheck {
         let mut next_warnings = self.next_warnings.lock();
         for (kind, next) in StateKind::ALL.into_iter().zip(next_warnings.iter_mut()) {
             let used = context.memory.use_of(kind);
-            if used.room == MemoryRoom::Enough || now < *next {
+            if used.pressure == MemoryPressure::Enough || now < *next {
                 continue;
             }
             *next = now.after_ms(STATE_MEMORY_LOG_MS);

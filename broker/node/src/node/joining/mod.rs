@@ -8,7 +8,7 @@
 pub(crate) mod base_level;
 pub(crate) mod directory_check;
 pub(crate) mod first_start;
-pub(crate) mod journal_place;
+pub(crate) mod journal_location;
 pub(crate) mod other_clusters;
 pub(crate) mod recover_cluster;
 pub(crate) mod registration;

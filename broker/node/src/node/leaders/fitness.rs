@@ -91,8 +91,8 @@ pub(crate) fn shed_leaderships(local: &LocalNode, clock_check: &ClockCheck, imag
         let is_preferred = partition.nodes().next() == Some(local.node_id());
         if is_preferred {
             // The second replica of all partitions that a node leads is often on the same node.
-            let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
-            able.rotate_left(turn);
+            let rotation = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
+            able.rotate_left(rotation);
         }
         able.sort_by_key(|replica| fitness_of(local, clock_check, image, replica.node_id));
 

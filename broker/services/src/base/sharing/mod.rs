@@ -2,8 +2,8 @@
 //!
 //! Invariant: of the callers that wait for a pool, the one that holds least is served first (promise P12).
 
+mod caller_id;
 mod ledger;
-mod party;
 mod pool;
 #[cfg(test)]
 mod tests;
@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+pub use self::caller_id::CallerId;
 pub use self::ledger::Hold;
-pub use self::party::Party;
 use self::pool::Grants;
 pub use self::pool::{Permit, Pool};
 use super::limits::LEAST_POOL_PART;

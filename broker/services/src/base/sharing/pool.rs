@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use super::caller_id::CallerId;
 use super::ledger::{Demand, Hold, Ledger};
-use super::party::Party;
 use crate::base::limits::{RECLAIM_WAIT, SHORTAGE_CHECK, SHORTAGE_STALL};
 use crate::base::memory::{self, Reservation};
 
@@ -31,7 +31,7 @@ pub(super) struct Grants {
 /// A part of a pool. Dropping it returns that part, also when its future is cancelled.
 pub struct Permit {
     pool: Arc<Pool>,
-    party: Party,
+    caller_id: CallerId,
     amount: usize,
     unfilled: Reservation,
 }
@@ -64,31 +64,31 @@ impl Pool {
     }
 
     /// Returns a permit of size zero, which may grow later.
-    pub fn empty(self: &Arc<Self>, party: Party) -> Permit {
-        Permit { pool: Arc::clone(self), party, amount: 0, unfilled: Reservation::default() }
+    pub fn empty(self: &Arc<Self>, caller_id: CallerId) -> Permit {
+        Permit { pool: Arc::clone(self), caller_id, amount: 0, unfilled: Reservation::default() }
     }
 
     /// Waits until the caller's fair share allows `amount`, and takes it.
-    pub async fn take(self: &Arc<Self>, party: Party, amount: usize) -> Permit {
-        let mut permit = self.empty(party);
+    pub async fn take(self: &Arc<Self>, caller_id: CallerId, amount: usize) -> Permit {
+        let mut permit = self.empty(caller_id);
         permit.grow_to(amount).await;
         permit
     }
 
     /// Takes `amount` if the caller's fair share allows that now.
-    pub fn try_take(self: &Arc<Self>, party: Party, amount: usize) -> Option<Permit> {
-        let mut permit = self.empty(party);
+    pub fn try_take(self: &Arc<Self>, caller_id: CallerId, amount: usize) -> Option<Permit> {
+        let mut permit = self.empty(caller_id);
         permit.try_resize(amount).then_some(permit)
     }
 
     /// Takes a free slot, or reclaims one from a caller that has at least two more. Holders have to await
     /// [`Permit::reclaimed`].
-    pub async fn claim_place(self: &Arc<Self>, party: Party) -> Option<Permit> {
-        let free = self.try_take(party, 1);
-        if free.is_some() || !self.ledger.lock().has_richer_than(party, 1) {
+    pub async fn claim_place(self: &Arc<Self>, caller_id: CallerId) -> Option<Permit> {
+        let free = self.try_take(caller_id, 1);
+        if free.is_some() || !self.ledger.lock().has_richer_than(caller_id, 1) {
             return free;
         }
-        tokio::time::timeout(RECLAIM_WAIT, self.take(party, 1)).await.ok()
+        tokio::time::timeout(RECLAIM_WAIT, self.take(caller_id, 1)).await.ok()
     }
 
     pub fn capacity(&self) -> usize {
@@ -126,12 +126,12 @@ impl Pool {
     }
 
     /// Whether `holder` should release some of the pool: it holds more than a waiting caller, by more than `margin`.
-    pub fn is_wanted_from(&self, holder: Party, margin: usize) -> bool {
+    pub fn is_wanted_from(&self, holder: CallerId, margin: usize) -> bool {
         self.ledger.lock().is_wanted_from(holder, margin)
     }
 
     /// Completes when a slow client has held its memory for too long, and a caller that holds less waits for it.
-    pub async fn overstayed(&self, holder: Party, since: tokio::time::Instant) {
+    pub async fn overstayed(&self, holder: CallerId, since: tokio::time::Instant) {
         tokio::time::sleep_until(since + SHORTAGE_STALL).await;
         while !self.is_wanted_from(holder, 0) {
             tokio::time::sleep(SHORTAGE_CHECK).await;
@@ -145,8 +145,8 @@ impl Pool {
 }
 
 impl Permit {
-    pub fn party(&self) -> Party {
-        self.party
+    pub fn caller_id(&self) -> CallerId {
+        self.caller_id
     }
 
     pub fn amount(&self) -> usize {
@@ -191,7 +191,7 @@ impl Permit {
         let mut ledger = self.pool.ledger.lock();
         let mut more = amount - self.amount;
         if self.pool.grants.exceed_capacity && memory::has_plenty_for(more) {
-            ledger.add(self.party, more);
+            ledger.add(self.caller_id, more);
         } else {
             let demand = self.demand(&ledger, amount);
             if demand.more > 0 && !ledger.try_grant(demand) {
@@ -227,10 +227,10 @@ impl Permit {
     fn set_amount(&mut self, amount: usize) {
         let before = std::mem::replace(&mut self.amount, amount);
         if amount > before {
-            self.pool.ledger.lock().add(self.party, amount - before);
+            self.pool.ledger.lock().add(self.caller_id, amount - before);
         } else if amount < before {
             let mut ledger = self.pool.ledger.lock();
-            ledger.subtract(self.party, before - amount);
+            ledger.subtract(self.caller_id, before - amount);
             ledger.serve();
         }
     }
@@ -242,8 +242,8 @@ impl Permit {
             {
                 // One lock for both steps, so that only one holder gives its place up.
                 let mut ledger = self.pool.ledger.lock();
-                if ledger.is_wanted_from(self.party, 1) {
-                    ledger.subtract(self.party, std::mem::take(&mut self.amount));
+                if ledger.is_wanted_from(self.caller_id, 1) {
+                    ledger.subtract(self.caller_id, std::mem::take(&mut self.amount));
                     return ledger.serve();
                 }
             }
@@ -252,7 +252,11 @@ impl Permit {
     }
 
     fn demand(&self, ledger: &Ledger, amount: usize) -> Demand {
-        Demand { party: self.party, more: amount.min(ledger.largest()).saturating_sub(self.amount), own: self.amount }
+        Demand {
+            caller_id: self.caller_id,
+            more: amount.min(ledger.largest()).saturating_sub(self.amount),
+            own: self.amount,
+        }
     }
 }
 

@@ -7,25 +7,25 @@ use super::ledger::{Demand, Ledger};
 use super::*;
 
 /// Parses a caller's identity from `user/subject/member`.
-fn party(path: &str) -> Party {
+fn caller_id(path: &str) -> CallerId {
     let mut names = path.split('/');
-    Party::new(names.next().unwrap(), names.next(), names.next())
+    CallerId::new(names.next().unwrap(), names.next(), names.next())
 }
 
 fn waiting<'a>(pool: &'a Arc<Pool>, path: &str, amount: usize) -> BoxFuture<'a, Permit> {
-    let mut wait = pool.take(party(path), amount).boxed();
+    let mut wait = pool.take(caller_id(path), amount).boxed();
     assert!(wait.as_mut().now_or_never().is_none(), "{path} did not have to wait");
     wait
 }
 
 fn take_all(pool: &Arc<Pool>, path: &str, amount: usize) -> Vec<Permit> {
-    std::iter::from_fn(|| pool.try_take(party(path), amount)).collect()
+    std::iter::from_fn(|| pool.try_take(caller_id(path), amount)).collect()
 }
 
 #[test]
 fn users_take_turns_and_then_their_subjects() {
     let pool = Pool::new(1, Hold::Brief);
-    let mut running = pool.try_take(party("ann/a"), 1);
+    let mut running = pool.try_take(caller_id("ann/a"), 1);
     let arrivals = ["ann/a", "ann/a", "ann/b", "ann/c", "bob/a", "bob/a"];
     let mut waits = arrivals.map(|path| (path, waiting(&pool, path, 1).fuse()));
 
@@ -46,9 +46,9 @@ fn users_take_turns_and_then_their_subjects() {
 #[test]
 fn memory_is_reserved_before_its_waiter_wakes() {
     let mut ledger = Ledger::new(10, Hold::Brief, true);
-    ledger.add(party("ann"), 10);
+    ledger.add(caller_id("ann"), 10);
     let (sender, mut granted) = tokio::sync::oneshot::channel();
-    ledger.enqueue(Demand { party: party("bob"), more: 4, own: 0 }, sender);
+    ledger.enqueue(Demand { caller_id: caller_id("bob"), more: 4, own: 0 }, sender);
 
     ledger.capacity = 14;
     ledger.serve();
@@ -58,9 +58,9 @@ fn memory_is_reserved_before_its_waiter_wakes() {
 #[test]
 fn small_demands_do_not_starve_a_large_one() {
     let pool = Pool::new(10, Hold::Brief);
-    let small = pool.try_take(party("ann"), 1);
+    let small = pool.try_take(caller_id("ann"), 1);
     let large = waiting(&pool, "bob", 1000);
-    assert!(pool.try_take(party("ann"), 1).is_none());
+    assert!(pool.try_take(caller_id("ann"), 1).is_none());
     drop(small);
     assert_eq!(large.now_or_never().unwrap().amount(), 10);
 }
@@ -68,7 +68,7 @@ fn small_demands_do_not_starve_a_large_one() {
 #[test]
 fn a_caller_that_leaves_keeps_nothing() {
     let pool = Pool::new(1, Hold::Brief);
-    let first = pool.try_take(party("ann"), 1);
+    let first = pool.try_take(caller_id("ann"), 1);
     let granted = waiting(&pool, "bob", 1);
     drop(waiting(&pool, "eve", 1));
     drop(first);
@@ -90,25 +90,25 @@ fn the_members_of_a_subject_leave_a_quarter() {
     let pool = Pool::new(64 << 20, Hold::Long);
     let held: Vec<_> = (0..100).flat_map(|member| take_all(&pool, &format!("ann/hangs/{member}"), 1 << 20)).collect();
     assert_eq!(held.len(), 48);
-    assert!(pool.try_take(party("ann/works"), 6 << 20).is_some());
-    assert!(pool.try_take(party("ann/hangs/small"), 1000).is_some());
+    assert!(pool.try_take(caller_id("ann/works"), 6 << 20).is_some());
+    assert!(pool.try_take(caller_id("ann/hangs/small"), 1000).is_some());
 }
 
 #[tokio::test]
-async fn one_place_of_the_richer_party_goes_to_a_newcomer() {
+async fn one_slot_of_the_larger_holder_goes_to_a_newcomer() {
     let pool = Pool::new(3, Hold::Brief);
     let mut places = take_all(&pool, "ann", 1);
-    assert!(pool.claim_place(party("ann")).await.is_none());
+    assert!(pool.claim_place(caller_id("ann")).await.is_none());
 
-    let (claimed, ()) = tokio::join!(pool.claim_place(party("bob")), places[0].reclaimed());
+    let (claimed, ()) = tokio::join!(pool.claim_place(caller_id("bob")), places[0].reclaimed());
     assert!(claimed.is_some());
     assert!(places[1].reclaimed().now_or_never().is_none());
-    assert!(pool.claim_place(party("bob")).await.is_none(), "they would only swap");
+    assert!(pool.claim_place(caller_id("bob")).await.is_none(), "they would only swap");
 }
 
 #[test]
 fn many_long_holders_leave_room_for_a_first_request() {
     let pool = Pool::new(1000, Hold::Long);
     let _held: Vec<_> = (0..90).map(|endpoint| take_all(&pool, &format!("ann/{endpoint}"), 1)).collect();
-    assert!(pool.try_take(party("ann/works"), 1).is_some());
+    assert!(pool.try_take(caller_id("ann/works"), 1).is_some());
 }

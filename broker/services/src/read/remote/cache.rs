@@ -11,7 +11,7 @@ use highwater_node::bucket::BucketError;
 use highwater_storage::object::{Block, Trailer};
 use uuid::Uuid;
 
-use crate::base::sharing::{Party, Pool};
+use crate::base::sharing::{CallerId, Pool};
 use crate::read::limits::{
     REMOTE_ENTRIES, REMOTE_FAILURE_TIME, REMOTE_GRACE, REMOTE_IDLE_TIME, REMOTE_LONGEST_PIN_TIME, REMOTE_PIN_TIME,
     REMOTE_RETRY, REMOTE_TRAILERS,
@@ -61,7 +61,7 @@ pub(super) struct Cache {
 
 struct BlockEntry {
     /// The reader whose fair share of the cache this entry counts against.
-    owner: Party,
+    owner: CallerId,
     state: DownloadState,
     /// When a reader last asked for the entry, or its download completed.
     touched: Instant,
@@ -129,7 +129,7 @@ impl Cache {
     }
 
     /// Records that a download is about to be queued.
-    pub(super) fn request(&mut self, key: BlockKey, owner: Party, is_ahead: bool, now: Instant) {
+    pub(super) fn request(&mut self, key: BlockKey, owner: CallerId, is_ahead: bool, now: Instant) {
         let (tried_since, failure) = match self.entries.remove(&key) {
             Some(earlier) => (earlier.tried_since, earlier.failure),
             None => (None, None),

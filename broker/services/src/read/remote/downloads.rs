@@ -17,13 +17,13 @@ use tokio::sync::watch;
 
 use super::RemoteReads;
 use super::cache::{BlockKey, Content, Presence};
-use crate::base::sharing::{Hold, Party, Permit, Pool, Pools};
+use crate::base::sharing::{CallerId, Hold, Permit, Pool, Pools};
 use crate::read::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 
 /// A block of an object, or its trailer.
 #[derive(Clone, Copy)]
 pub(super) struct ObjectPart<'a> {
-    pub(super) party: Party,
+    pub(super) caller_id: CallerId,
     pub(super) folder: Folder,
     pub(super) row: &'a Row,
     pub(super) block: Option<&'a BlockInfo>,
@@ -90,8 +90,8 @@ impl DownloadUsage {
     }
 
     /// Copies a part of a block, if the memory for such copies allows that.
-    pub(super) fn copy(&self, party: Party, bytes: &[u8]) -> Option<Bytes> {
-        let memory = self.copies.try_take(party, bytes.len())?;
+    pub(super) fn copy(&self, caller_id: CallerId, bytes: &[u8]) -> Option<Bytes> {
+        let memory = self.copies.try_take(caller_id, bytes.len())?;
         Some(Bytes::from_owner(CopiedBytes { bytes: bytes.to_vec(), _memory: memory }))
     }
 }
@@ -133,15 +133,15 @@ impl RemoteReads {
     pub(super) fn download(self: &Arc<Self>, part: ObjectPart<'_>) {
         let reads = Arc::clone(self);
         let download = part.download();
-        let party = part.party;
+        let caller_id = part.caller_id;
         self.runtime.spawn(async move {
             reads.evict_spare();
             let memory = tokio::select! {
                 biased;
-                memory = reads.usage.bytes.take(party, download.cache_bytes()) => memory,
+                memory = reads.usage.bytes.take(caller_id, download.cache_bytes()) => memory,
                 () = reads.evict_while_waiting(&download) => return,
             };
-            let slot = reads.usage.downloads.take(party, 1).await;
+            let slot = reads.usage.downloads.take(caller_id, 1).await;
             if !reads.cache.lock().drop_if_unwanted(&download.key, Instant::now()) {
                 reads.run(download, memory, slot).await;
             }
@@ -155,12 +155,12 @@ impl RemoteReads {
         }
         let download = part.download();
         self.evict_spare();
-        let Some(slot) = self.usage.downloads.try_take(part.party, 1) else { return };
-        let Some(memory) = self.usage.bytes.try_take(part.party, download.cache_bytes()) else { return };
+        let Some(slot) = self.usage.downloads.try_take(part.caller_id, 1) else { return };
+        let Some(memory) = self.usage.bytes.try_take(part.caller_id, download.cache_bytes()) else { return };
 
         let mut cache = self.cache.lock();
         if matches!(cache.peek(&download.key), Presence::Absent) {
-            cache.request(download.key, part.party, true, Instant::now());
+            cache.request(download.key, part.caller_id, true, Instant::now());
             let reads = Arc::clone(self);
             self.runtime.spawn(async move { reads.run(download, memory, slot).await });
         }

@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use self::cache::{BlockKey, Cache, CacheLookup, Content, Presence};
 use self::downloads::{DownloadUsage, ObjectPart};
-use crate::base::sharing::{Party, Pools};
+use crate::base::sharing::{CallerId, Pools};
 use crate::bucket::Buckets;
 use crate::read::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
 
@@ -63,7 +63,7 @@ pub struct RemoteSlice {
     finishes: Option<BlockKey>,
     /// The size of the block that holds the batches.
     block_bytes: u64,
-    party: Party,
+    caller_id: CallerId,
 }
 
 /// Why a read has no result.
@@ -134,31 +134,31 @@ impl RemoteReads {
     /// Returns the batches of a range if their block is in memory, and else has it downloaded.
     pub(super) fn read(
         self: &Arc<Self>,
-        party: Party,
+        caller_id: CallerId,
         of: &ReplicaKey,
         range: &RemoteRange,
     ) -> Result<Option<RemoteSlice>, Unread> {
         let folder = self.folder(of);
         let row = &range.rows[0];
-        let trailer = self.trailer(party, folder, row)?;
+        let trailer = self.trailer(caller_id, folder, row)?;
         let info = trailer.blocks_from(range.offsets.start).first().expect("a row ends with its last block");
-        let part = ObjectPart { party, folder, row, block: Some(info) };
+        let part = ObjectPart { caller_id, folder, row, block: Some(info) };
         let (Content::Block(block), is_ahead) = self.content(part)? else { unreachable!("a block has its own key") };
 
         let Some(batches) = range.slice(&block) else { return Ok(None) };
         let finishes = (batches.next >= info.next_offset).then(|| part.key());
         // A reader that comes to the end of a block will probably want the next ones.
         if finishes.is_some() || is_ahead {
-            self.read_ahead(party, folder, &range.rows, info.next_offset);
+            self.read_ahead(caller_id, folder, &range.rows, info.next_offset);
         }
-        Ok(Some(RemoteSlice { batches, finishes, party, block_bytes: info.range().end - info.range().start }))
+        Ok(Some(RemoteSlice { batches, finishes, caller_id, block_bytes: info.range().end - info.range().start }))
     }
 
     /// Returns the batches. If they are the last of their block, that block may be evicted.
     pub(super) fn deliver(&self, mut slice: RemoteSlice) -> BlockSlice {
         // A slow client would hold the whole block, and a few of them the whole cache.
         if slice.batches.bytes.len() as u64 <= slice.block_bytes / 2
-            && let Some(copy) = self.usage.copy(slice.party, &slice.batches.bytes)
+            && let Some(copy) = self.usage.copy(slice.caller_id, &slice.batches.bytes)
         {
             slice.batches.bytes = copy;
         }
@@ -168,16 +168,17 @@ impl RemoteReads {
         slice.batches
     }
 
-    fn read_ahead(self: &Arc<Self>, party: Party, folder: Folder, rows: &[Row], from: Offset) {
+    fn read_ahead(self: &Arc<Self>, caller_id: CallerId, folder: Folder, rows: &[Row], from: Offset) {
         let mut left = REMOTE_BLOCKS_AHEAD;
         for row in rows {
-            let Some(Content::Trailer(trailer)) = self.content_ahead(ObjectPart { party, folder, row, block: None })
+            let Some(Content::Trailer(trailer)) =
+                self.content_ahead(ObjectPart { caller_id, folder, row, block: None })
             else {
                 left = left.saturating_sub(1);
                 continue;
             };
             for info in trailer.blocks_from(from).iter().take(left) {
-                self.content_ahead(ObjectPart { party, folder, row, block: Some(info) });
+                self.content_ahead(ObjectPart { caller_id, folder, row, block: Some(info) });
                 left -= 1;
             }
         }
@@ -197,8 +198,8 @@ impl RemoteReads {
         }
     }
 
-    fn trailer(self: &Arc<Self>, party: Party, folder: Folder, row: &Row) -> Result<Arc<Trailer>, Unread> {
-        match self.content(ObjectPart { party, folder, row, block: None })? {
+    fn trailer(self: &Arc<Self>, caller_id: CallerId, folder: Folder, row: &Row) -> Result<Arc<Trailer>, Unread> {
+        match self.content(ObjectPart { caller_id, folder, row, block: None })? {
             (Content::Trailer(trailer), _) => Ok(trailer),
             (Content::Block(_), _) => unreachable!("a trailer has its own key"),
         }
@@ -206,12 +207,12 @@ impl RemoteReads {
 
     fn block(
         self: &Arc<Self>,
-        party: Party,
+        caller_id: CallerId,
         folder: Folder,
         row: &Row,
         info: &BlockInfo,
     ) -> Result<Arc<Block>, Unread> {
-        let part = ObjectPart { party, folder, row, block: Some(info) };
+        let part = ObjectPart { caller_id, folder, row, block: Some(info) };
         let (Content::Block(block), _) = self.content(part)? else { unreachable!("a block has its own key") };
         Ok(block)
     }
@@ -223,7 +224,7 @@ impl RemoteReads {
         let now = Instant::now();
         let mut cache = self.cache.lock();
         if cache.needs_download(&part.key(), now) {
-            cache.request(part.key(), part.party, false, now);
+            cache.request(part.key(), part.caller_id, false, now);
             self.download(part);
         }
         match cache.look_up(&part.key(), now) {

@@ -14,13 +14,13 @@ use highwater_storage::reader::TimedRecord;
 
 use super::downloads::ObjectPart;
 use super::{RemoteReads, retry_until_read};
-use crate::base::sharing::Party;
+use crate::base::sharing::CallerId;
 
 impl RemoteReads {
     /// Finds the first record with this timestamp or a later one, in the objects that have some of the offsets.
     pub(in crate::read) async fn find_timestamp(
         self: &Arc<Self>,
-        party: Party,
+        caller_id: CallerId,
         of: &ReplicaKey,
         manifest: &Manifest,
         offsets: Range<Offset>,
@@ -29,10 +29,11 @@ impl RemoteReads {
         let folder = self.folder(of);
         let from = offsets.start;
         for row in rows(manifest, &offsets).into_iter().filter(|row| row.newest >= timestamp.0) {
-            let trailer = retry_until_read(|| self.trailer(party, folder, row)).await?;
+            let trailer = retry_until_read(|| self.trailer(caller_id, folder, row)).await?;
             for info in trailer.blocks_from(from).iter().filter(|info| info.newest >= timestamp) {
-                let found =
-                    self.search(party, folder, row, info, move |block| block.find_timestamp(timestamp, from)).await?;
+                let found = self
+                    .search(caller_id, folder, row, info, move |block| block.find_timestamp(timestamp, from))
+                    .await?;
                 if found.is_some() {
                     return Ok(found);
                 }
@@ -44,7 +45,7 @@ impl RemoteReads {
     /// Returns the highest timestamp in the bucket's objects that have some of the offsets.
     pub(in crate::read) async fn max_timestamp(
         self: &Arc<Self>,
-        party: Party,
+        caller_id: CallerId,
         of: &ReplicaKey,
         manifest: &Manifest,
         offsets: Range<Offset>,
@@ -58,25 +59,25 @@ impl RemoteReads {
         else {
             return Ok(newest);
         };
-        let trailer = retry_until_read(|| self.trailer(party, folder, cut)).await?;
+        let trailer = retry_until_read(|| self.trailer(caller_id, folder, cut)).await?;
         let (first, later) = trailer.blocks_from(from).split_first().expect("a row ends with its last block");
-        let in_first = self.search(party, folder, cut, first, move |block| block.max_timestamp(from)).await?;
+        let in_first = self.search(caller_id, folder, cut, first, move |block| block.max_timestamp(from)).await?;
         Ok(newest.max(in_first).max(later.iter().map(|info| info.newest).max()))
     }
 
     /// Looks into a block on another thread, because its batches may have to be decompressed.
     async fn search<T: Send + 'static>(
         self: &Arc<Self>,
-        party: Party,
+        caller_id: CallerId,
         folder: Folder,
         row: &Row,
         info: &BlockInfo,
         look: impl FnOnce(&Block) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, ErrorCode> {
-        let block = retry_until_read(|| self.block(party, folder, row, info)).await?;
+        let block = retry_until_read(|| self.block(caller_id, folder, row, info)).await?;
         let found = tokio::task::spawn_blocking(move || look(&block)).await;
         // A search of many partitions must not hold the cache for a consumer that may never come.
-        self.cache.lock().finish(&ObjectPart { party, folder, row, block: Some(info) }.key());
+        self.cache.lock().finish(&ObjectPart { caller_id, folder, row, block: Some(info) }.key());
         found.ok().and_then(Result::ok).ok_or(ErrorCode::KafkaStorageError)
     }
 }

@@ -20,7 +20,7 @@ impl TokenChecker {
         if !settings.has_expected_audience(&claims) {
             return Err(differs(&claims, "aud", "sso.client.id"));
         }
-        if claims.get("azp").is_some_and(|party| party != client_id) {
+        if claims.get("azp").is_some_and(|caller_id| caller_id != client_id) {
             return Err(differs(&claims, "azp", "sso.client.id"));
         }
         if nonce.is_some_and(|nonce| claims.get("nonce").is_none_or(|claimed| claimed != nonce)) {

@@ -70,11 +70,11 @@ pub(super) async fn list(caller: Caller, query: Query) -> Answer<LetterList> {
     })
 }
 
-/// Describes letters until decoding has written `room` bytes. Also returns how many it has written.
+/// Describes letters until decoding has written `max_bytes` bytes. Also returns how many it has written.
 async fn describe_all(
     caller: &Caller,
     letters: Vec<DeadLetter>,
-    room: usize,
+    max_bytes: usize,
 ) -> Result<(Vec<Letter>, usize), HttpError> {
     // The ids of a copy belong to the context of its original's topic.
     let mut ids = SchemaIds::default();
@@ -86,14 +86,14 @@ async fn describe_all(
     let work = move || {
         let mut described = Vec::new();
         for letter in letters {
-            if decoder.json_bytes() >= room {
+            if decoder.json_bytes() >= max_bytes {
                 break;
             }
             described.push(describe(letter, &mut decoder));
         }
         (described, decoder.json_bytes())
     };
-    caller.port.records.run_decoding(caller.memory.party(), false, work).await
+    caller.port.records.run_decoding(caller.memory.caller_id(), false, work).await
 }
 
 fn describe(letter: DeadLetter, decoder: &mut Decoder) -> Letter {

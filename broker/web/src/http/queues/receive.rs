@@ -93,7 +93,7 @@ pub(in crate::http) async fn receive(
     let mut decoder = None;
     if format.decodes() && !received.is_empty() {
         let copy = received.clone();
-        let ids = port.records.run_decoding(caller.memory.party(), is_light, move || schema_ids(copy)).await?;
+        let ids = port.records.run_decoding(caller.memory.caller_id(), is_light, move || schema_ids(copy)).await?;
         let found = match ids {
             Ok(ids) => caller.decoder(ids).await,
             Err(error) => Err(error),
@@ -111,10 +111,10 @@ pub(in crate::http) async fn receive(
     let is_light = is_light && decoder.is_none();
     let copy = received.clone();
     let build = move || {
-        let room = if memory.is_plentiful() { HTTP_INFLATED_BYTES } else { HTTP_BODY_BYTES };
-        answer(copy, format, decoder, room)
+        let max_bytes = if memory.is_plentiful() { HTTP_INFLATED_BYTES } else { HTTP_BODY_BYTES };
+        answer(copy, format, decoder, max_bytes)
     };
-    let body = port.records.run_decoding(caller.memory.party(), is_light, build).await?;
+    let body = port.records.run_decoding(caller.memory.caller_id(), is_light, build).await?;
     if let Err(error) = &body {
         release(&queue, &received, &error.message).await;
     }
@@ -182,16 +182,21 @@ fn lacks_memory(error: &highwater_client::Error) -> bool {
 
 /// Returns the body of the answer. Records that cannot be shown are in a list of their own, so that no worker takes one for a
 /// tombstone and finishes it.
-fn answer(received: Received, format: Format, mut decoder: Option<Decoder>, room: usize) -> Result<Vec<u8>, HttpError> {
+fn answer(
+    received: Received,
+    format: Format,
+    mut decoder: Option<Decoder>,
+    max_bytes: usize,
+) -> Result<Vec<u8>, HttpError> {
     let lock_ms = (!received.is_empty()).then(|| received.lock().as_millis());
     let mut answer = RecordsAnswer::new();
     let mut unreadable = Vec::new();
     for ReceivedRecord { topic, receipt, attempt, record, .. } in received.into_records() {
         let decoded_bytes = decoder.as_ref().map_or(0, Decoder::json_bytes);
-        let is_full = answer.bytes().max(decoded_bytes) >= room;
+        let is_full = answer.bytes().max(decoded_bytes) >= max_bytes;
         let record = match record {
             Ok(_) if is_full => {
-                Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the answer has {room} bytes: lower max")))
+                Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the answer has {max_bytes} bytes: lower max")))
             }
             Err(error) if lacks_memory(&error) => return Err(error.into()),
             record => record.map_err(HttpError::from),

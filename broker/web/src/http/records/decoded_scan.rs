@@ -48,7 +48,7 @@ impl Scan<'_> {
             scanned.map(|scanned| (ids, scanned.position))
         };
         let (ids, position) =
-            caller.port.records.decode(caller.memory.party(), chunk.clone(), false, collect).await??;
+            caller.port.records.decode(caller.memory.caller_id(), chunk.clone(), false, collect).await??;
 
         let range =
             if direction == ScanDirection::Forward { self.range.start..position } else { position..self.range.end };

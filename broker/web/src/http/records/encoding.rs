@@ -7,7 +7,7 @@ use highwater_features::record_schemas::Finder;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::Format;
 use highwater_schema::frame::SchemaId;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 
@@ -43,7 +43,7 @@ impl SchemaParameters {
 /// The schemas of one write.
 pub(super) struct WriteSchemas {
     shell: Arc<Shell>,
-    party: Party,
+    caller_id: CallerId,
     encoders: Arc<Mutex<Encoders>>,
 }
 
@@ -96,7 +96,7 @@ impl WriteSchemas {
         let encoders = Encoders { max_bytes: HTTP_BODY_BYTES, ..encoders };
         Self {
             shell: Arc::clone(&caller.shell),
-            party: caller.memory.party(),
+            caller_id: caller.memory.caller_id(),
             encoders: Arc::new(Mutex::new(encoders)),
         }
     }
@@ -107,7 +107,7 @@ impl WriteSchemas {
         work: impl FnOnce(&mut Encoders) -> Result<T, HttpError> + Send + 'static,
     ) -> Result<T, HttpError> {
         let encoders = Arc::clone(&self.encoders);
-        match self.shell.heavy.run(self.party, HTTP_BODY_BYTES, move || work(&mut encoders.lock())).await {
+        match self.shell.heavy.run(self.caller_id, HTTP_BODY_BYTES, move || work(&mut encoders.lock())).await {
             Some(encoded) => encoded,
             None => Err(HttpError::new(ErrorCode::UnknownServerError, "failed to encode records: see the node's log")),
         }

@@ -31,7 +31,7 @@ use highwater_protocol::records::record::Record;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::heavy_tasks::HeavyTasks;
 use highwater_services::base::limits::SMALL_BYTES;
-use highwater_services::base::sharing::{Hold, Party, Pool};
+use highwater_services::base::sharing::{CallerId, Hold, Pool};
 use highwater_services::security::access::Resource;
 
 use self::produce::Producers;
@@ -66,27 +66,27 @@ impl RecordRoutes {
     /// Passes a chunk to `work`, outside the threads that serve sockets unless that costs more than the work.
     async fn decode<T: Send + 'static>(
         &self,
-        party: Party,
+        caller_id: CallerId,
         chunk: Chunk,
         has_schemas: bool,
         work: impl FnOnce(Chunk) -> T + Send + 'static,
     ) -> Result<T, HttpError> {
         // With gzip, zstd or a schema, a few bytes can stand for many megabytes.
         let is_light = !has_schemas && chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(has_light_compression);
-        self.run_decoding(party, is_light, || work(chunk)).await
+        self.run_decoding(caller_id, is_light, || work(chunk)).await
     }
 
     /// Runs light work at once, and other work on the threads for decoding.
     pub(super) async fn run_decoding<T: Send + 'static>(
         &self,
-        party: Party,
+        caller_id: CallerId,
         is_light: bool,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, HttpError> {
         if is_light {
             return Ok(work());
         }
-        let done = self.decoding.run(party, 0, work).await;
+        let done = self.decoding.run(caller_id, 0, work).await;
         done.ok_or_else(|| {
             HttpError::new(ErrorCode::UnknownServerError, "failed to decode records: see the node's log")
         })

@@ -95,17 +95,17 @@ pub(in crate::http) async fn records(
         let partition = partition.clone();
         let filter = Arc::clone(&filter);
         let has_schemas = schemas.is_some();
-        let room = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
+        let max_bytes = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
         let decode = move |chunk| {
             let scan = Scan::forward(&partition, next, &filter, left);
             let scanned = scan.run_with(format, schemas, chunk, |record| {
                 answer.push(&format.object(&partition.topic.name, partition.index, &record));
-                answer.bytes() < room
+                answer.bytes() < max_bytes
             });
             (answer, scanned)
         };
         let scanned;
-        (answer, scanned) = port.records.decode(reader.caller.memory.party(), chunk, has_schemas, decode).await?;
+        (answer, scanned) = port.records.decode(reader.caller.memory.caller_id(), chunk, has_schemas, decode).await?;
 
         let count = answer.count();
         let scanned = match scanned {
@@ -120,7 +120,7 @@ pub(in crate::http) async fn records(
         scanned_bytes += scanned.bytes;
         undecoded += scanned.undecoded;
 
-        let is_full = count == max || answer.bytes() >= room || scanned_bytes >= HTTP_SCAN_BYTES;
+        let is_full = count == max || answer.bytes() >= max_bytes || scanned_bytes >= HTTP_SCAN_BYTES;
         let is_at_end = next >= log.end;
         let may_wait = count == 0 && Instant::now() < deadline;
         if is_full || (is_at_end && !may_wait) {
@@ -171,7 +171,7 @@ pub(in crate::http) async fn value(
         let scanned = scan.run(chunk, |record| first.replace(record).is_none())?;
         first.ok_or(scanned.failure.unwrap_or(missing))
     };
-    let record = port.records.decode(reader.caller.memory.party(), chunk, false, decode).await??;
+    let record = port.records.decode(reader.caller.memory.caller_id(), chunk, false, decode).await??;
 
     let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
     Ok(match record.value {

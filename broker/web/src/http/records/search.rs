@@ -78,7 +78,7 @@ pub(in crate::http) async fn search(
         bytes: 0,
     };
 
-    let Some(slot) = port.records.searches.claim_place(search.reader.caller.memory.party()).await else {
+    let Some(slot) = port.records.searches.claim_place(search.reader.caller.memory.caller_id()).await else {
         return Err(HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again")));
     };
 
@@ -204,7 +204,7 @@ impl Search {
 
     /// Reads and scans one chunk of a partition.
     async fn scan(&mut self, at: usize) -> Result<(), HttpError> {
-        let mut room = SEARCH_MATCH_BYTES / self.partitions.len();
+        let mut bytes_left = SEARCH_MATCH_BYTES / self.partitions.len();
         let search = &mut self.partitions[at];
         if self.reader.topic(&search.partition.topic.name)?.id != search.partition.topic.id {
             return Err(no_topic(&search.partition.topic.name));
@@ -226,16 +226,16 @@ impl Search {
         let max = self.max - self.matched;
         let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
         let schemas = scan.find_schemas(&self.reader.caller, self.format, &chunk).await?;
-        let _core = self.records.search_cores.take(self.reader.caller.memory.party(), 1).await;
+        let _core = self.records.search_cores.take(self.reader.caller.memory.caller_id(), 1).await;
         let scanned = scan.run_with(self.format, schemas, chunk, |decoded| {
             let json = self.format.json(&partition.topic.name, partition.index, &decoded);
-            room = room.saturating_sub(json.len());
+            bytes_left = bytes_left.saturating_sub(json.len());
             search.matches.push_back(Match {
                 offset: decoded.record.offset,
                 timestamp: decoded.record.timestamp,
                 json,
             });
-            room > 0
+            bytes_left > 0
         })?;
 
         if let Some(error) = scanned.failure {

@@ -22,7 +22,7 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::limits::READ_BYTES;
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use tokio::time::Instant;
 
 use super::cursor::Cursor;
@@ -68,8 +68,8 @@ pub(in crate::http) async fn tail(
     for name in names {
         topics.push(reader.topic(name)?);
     }
-    let party = Party::new(reader.caller.name(), topics.first().map(|topic| topic.id), ());
-    reader.caller.memory.set_party(party);
+    let caller_id = CallerId::new(reader.caller.name(), topics.first().map(|topic| topic.id), ());
+    reader.caller.memory.set_caller_id(caller_id);
 
     let filter = Arc::new(filter::of(&query)?);
     let format = format::of(&query)?;
@@ -101,7 +101,7 @@ pub(in crate::http) async fn tail(
         waited: Duration::ZERO,
     };
 
-    let Some(slot) = port.records.tails.claim_place(party).await else {
+    let Some(slot) = port.records.tails.claim_place(caller_id).await else {
         let limit = port.records.tails.capacity();
         return Err(HttpError::busy(format!("this node has {limit} tails, its limit: use another node")));
     };
@@ -207,7 +207,7 @@ struct PartitionTail {
     /// A position that has to be looked up before the next Fetch.
     seek: Option<Position>,
     /// Whether the leader has to confirm what this node's replica says.
-    is_doubted: bool,
+    needs_recheck: bool,
     /// Whether the last Fetch brought nothing.
     got_nothing: bool,
     /// The last round in which it was the first of a Fetch.
@@ -292,7 +292,7 @@ impl Tail {
             self.stop_watching();
         }
         for &at in &self.unplaced[before..] {
-            self.partitions[at].is_doubted = true;
+            self.partitions[at].needs_recheck = true;
         }
     }
 
@@ -325,8 +325,8 @@ impl Tail {
         };
 
         let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
-        let is_doubted = std::mem::take(&mut tail.is_doubted);
-        let needs_confirmation = (is_doubted && !is_certain) || tail.failure.is_some();
+        let needs_recheck = std::mem::take(&mut tail.needs_recheck);
+        let needs_confirmation = (needs_recheck && !is_certain) || tail.failure.is_some();
         let has_new_records = self.behind.contains(&at) || (end > next && !tail.got_nothing);
         if needs_confirmation || has_new_records {
             self.queued.entry(FetchLane { leader, waits: false }).or_default().push(at);
@@ -500,7 +500,7 @@ impl Tail {
             };
             let position;
             (self.events, position) =
-                self.records.decode(self.reader.caller.memory.party(), chunk, has_schemas, decode).await?;
+                self.records.decode(self.reader.caller.memory.caller_id(), chunk, has_schemas, decode).await?;
             next = position?;
         }
 
@@ -559,7 +559,7 @@ impl PartitionTail {
     fn new(start: Position, partition: TopicPartition) -> Self {
         let next = if let Position::Offset(offset) = start { Some(offset) } else { None };
         let seek = next.is_none().then_some(start);
-        Self { partition, next, seek, is_doubted: false, got_nothing: false, last_first: None, failure: None }
+        Self { partition, next, seek, needs_recheck: false, got_nothing: false, last_first: None, failure: None }
     }
 
     /// Returns its offset in a cursor. After a reconnect, [`UNKNOWN`] stands for `from`, which would skip the first

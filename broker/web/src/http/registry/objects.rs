@@ -66,8 +66,8 @@ impl<'a> SchemaObject<'a> {
         if let Some(form) = form {
             let reader = &call.writer.reader;
             let schema = parsed(reader, self.definition).await?;
-            let party = reader.party_for_stored(self.definition);
-            let printed = parse_with(&reader.shell, party, move |_| {
+            let caller_id = reader.caller_id_for_stored(self.definition);
+            let printed = parse_with(&reader.shell, caller_id, move |_| {
                 schema.print(form).map_err(|error| {
                     RegistryError::new(Code::TooLarge, format!("cannot print the schema in that format: {error}"))
                 })

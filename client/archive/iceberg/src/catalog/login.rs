@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 
 use crate::limits::{CATALOG_TIME, CREDENTIALS_TIME, METADATA_BYTES, QUOTED_CHARS};
-use crate::{CatalogPlace, Error, Login, Result, Secret, variable};
+use crate::{CatalogAddress, Error, Login, Result, Secret, variable};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
@@ -59,8 +59,8 @@ pub(super) struct Answer {
 
 impl Session {
     /// `base` is the catalog's URL up to `/v1`.
-    pub(super) fn new(place: &CatalogPlace, base: &str) -> Result<Self> {
-        let proof = match &place.login {
+    pub(super) fn new(address: &CatalogAddress, base: &str) -> Result<Self> {
+        let proof = match &address.login {
             Login::None => Proof::None,
             Login::Token(token) => Proof::Token(token.clone()),
             Login::OAuth { client_id, secret, scope, token_url } => {
@@ -74,8 +74,8 @@ impl Session {
                 Proof::OAuth(OAuth { url, form, secret: secret.clone(), token: Mutex::new(None) })
             }
             Login::SigV4 { service, region } => {
-                let region = region.clone().or(place.options.region.clone());
-                let credentials = place.options.credentials();
+                let region = region.clone().or(address.options.region.clone());
+                let credentials = address.options.credentials();
                 let signer =
                     Signer::new(service, region, credentials, User::Command, Proxy::of_environment(), &variable);
                 Proof::Signature(signer.map_err(Error::Invalid)?)

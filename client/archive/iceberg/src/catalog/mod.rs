@@ -13,7 +13,7 @@ use self::rest::Rest;
 use crate::files::{RenewConfig, settings};
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::Update;
-use crate::{Files, Place, Result, Schema};
+use crate::{Files, Result, Schema, TableAddress};
 
 pub(crate) enum Catalog {
     Directory(Directory),
@@ -43,11 +43,11 @@ impl Version {
 
 impl Catalog {
     /// Returns `None` for a folder that does not exist.
-    pub(crate) async fn open(place: &Place) -> Result<Option<Self>> {
-        Ok(match place {
-            Place::Folder(path) => Directory::in_folder(path)?.map(Self::Directory),
-            Place::S3 { url, options } => Some(Self::Directory(Directory::at(url, options)?)),
-            Place::Catalog(place) => Some(Self::Rest(Arc::new(Rest::connect(place).await?))),
+    pub(crate) async fn open(address: &TableAddress) -> Result<Option<Self>> {
+        Ok(match address {
+            TableAddress::Folder(path) => Directory::in_folder(path)?.map(Self::Directory),
+            TableAddress::S3 { url, options } => Some(Self::Directory(Directory::at(url, options)?)),
+            TableAddress::Catalog(address) => Some(Self::Rest(Arc::new(Rest::connect(address).await?))),
         })
     }
 

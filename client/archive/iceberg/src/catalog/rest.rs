@@ -12,7 +12,7 @@ use super::login::{Session, checked_url, encode};
 use crate::files::settings;
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::{self, Update};
-use crate::{CatalogPlace, Error, Files, Login, Result, S3Options, Schema};
+use crate::{CatalogAddress, Error, Files, Login, Result, S3Options, Schema};
 
 /// Catalogs send parts of a path with slashes and escapes, but not all of them escape these.
 const NOT_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'|').add(b'?').add(b'#').add(b'"').add(b'<').add(b'>');
@@ -50,12 +50,12 @@ struct LoadedTable<'a> {
 }
 
 impl Rest {
-    pub(super) async fn connect(place: &CatalogPlace) -> Result<Self> {
-        let (namespace, name) = split_name(&place.table)?;
-        let mut base = base_of(&place.url)?;
-        let session = Session::new(place, &base)?;
+    pub(super) async fn connect(address: &CatalogAddress) -> Result<Self> {
+        let (namespace, name) = split_name(&address.table)?;
+        let mut base = base_of(&address.url)?;
+        let session = Session::new(address, &base)?;
 
-        let query = place.warehouse.as_ref().map_or(String::new(), |name| format!("?warehouse={}", encode(name)));
+        let query = address.warehouse.as_ref().map_or(String::new(), |name| format!("?warehouse={}", encode(name)));
         let config_url = format!("{base}/config{query}");
         let action = format!("read {config_url}");
         let body = session.send(&config_url, None).await?.success(&action)?;
@@ -75,15 +75,15 @@ impl Rest {
             Some(prefix) if !prefix.is_empty() => format!("{base}/{prefix}/namespaces"),
             _ => format!("{base}/namespaces"),
         };
-        let is_glue = matches!(&place.login, Login::SigV4 { service, .. } if service == "glue");
+        let is_glue = matches!(&address.login, Login::SigV4 { service, .. } if service == "glue");
         Ok(Self {
             session,
-            options: place.options.clone(),
+            options: address.options.clone(),
             namespaces,
             separator: setting_in_path(&config, "namespace-separator").unwrap_or("%1F".to_owned()),
             namespace,
             name,
-            label: place.table.clone(),
+            label: address.table.clone(),
             config,
             needs_location: is_glue && !query.contains("s3tablescatalog"),
         })

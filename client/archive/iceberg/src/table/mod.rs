@@ -26,11 +26,11 @@ use crate::files::stamp::Stamp;
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::Update;
 use crate::limits::{COMMIT_PAUSE, COMMIT_TRIES};
-use crate::{DAY_COLUMN, DataFile, Error, Files, Offsets, Place, Result, Schema};
+use crate::{DAY_COLUMN, DataFile, Error, Files, Offsets, Result, Schema, TableAddress};
 
 /// A table as it was when it was last loaded. Every change may load it again.
 pub struct Table {
-    place: Place,
+    address: TableAddress,
     catalog: Catalog,
     files: Files,
     state: TableState,
@@ -73,25 +73,30 @@ enum Plan {
 
 impl Table {
     /// Returns `None` if there is no table. It writes nothing.
-    pub async fn load(place: &Place) -> Result<Option<Self>> {
-        let Some(catalog) = Catalog::open(place).await? else { return Ok(None) };
-        Self::load_from(place, catalog).await
+    pub async fn load(address: &TableAddress) -> Result<Option<Self>> {
+        let Some(catalog) = Catalog::open(address).await? else { return Ok(None) };
+        Self::load_from(address, catalog).await
     }
 
     /// Creates a table, partitioned by the day of [`DAY_COLUMN`], or loads the one that is there. A catalog gives the
     /// fields ids of its own.
-    pub async fn create(place: &Place, schema: &Schema, mut properties: BTreeMap<String, String>) -> Result<Self> {
+    pub async fn create(
+        address: &TableAddress,
+        schema: &Schema,
+        mut properties: BTreeMap<String, String>,
+    ) -> Result<Self> {
         let spec = DaySpec::first(schema);
         let spec = spec.ok_or_else(|| Error::Invalid(format!("the schema has no column {DAY_COLUMN}")))?;
         properties.entry("write.metadata.delete-after-commit.enabled".to_owned()).or_insert("true".to_owned());
-        if let Place::Folder(path) = place {
+        if let TableAddress::Folder(path) = address {
             Directory::create_folder(path)?;
         }
 
-        let missing = || Error::Invalid(format!("cannot create the table {place}: check whether a view has its name"));
-        let catalog = Catalog::open(place).await?.ok_or_else(missing)?;
+        let missing =
+            || Error::Invalid(format!("cannot create the table {address}: check whether a view has its name"));
+        let catalog = Catalog::open(address).await?.ok_or_else(missing)?;
         catalog.create(schema, &spec, &properties).await?;
-        let mut table = Self::load_from(place, catalog).await?.ok_or_else(missing)?;
+        let mut table = Self::load_from(address, catalog).await?.ok_or_else(missing)?;
         table.write_hint().await?;
         Ok(table)
     }
@@ -111,7 +116,7 @@ impl Table {
     /// Loads the table again.
     pub async fn refresh(&mut self) -> Result<()> {
         let Some(version) = self.catalog.load().await? else {
-            return Err(Error::Missing(format!("the table {} is gone", self.place)));
+            return Err(Error::Missing(format!("the table {} is gone", self.address)));
         };
         self.adopt(version)
     }
@@ -206,13 +211,13 @@ impl Table {
         self.state.progress.was_rolled_back
     }
 
-    async fn load_from(place: &Place, catalog: Catalog) -> Result<Option<Self>> {
+    async fn load_from(address: &TableAddress, catalog: Catalog) -> Result<Option<Self>> {
         let Some(version) = catalog.load().await? else { return Ok(None) };
         let mut files = catalog.files(&version)?;
         files.stamp = Stamp::of_table(&version.metadata.table_uuid);
-        let state = TableState::new(place, version)?;
+        let state = TableState::new(address, version)?;
         Ok(Some(Self {
-            place: place.clone(),
+            address: address.clone(),
             catalog,
             files,
             state,
@@ -227,10 +232,10 @@ impl Table {
         if version.metadata.table_uuid != self.uuid() || version.metadata.location != self.metadata().location {
             return Err(Error::Invalid(format!(
                 "the table {} was replaced or moved: start again to use the one that is there now",
-                self.place
+                self.address
             )));
         }
-        self.state = TableState::new(&self.place, version)?;
+        self.state = TableState::new(&self.address, version)?;
         Ok(())
     }
 
@@ -243,7 +248,7 @@ impl Table {
                     self.write_hint().await?;
                     return Ok(outcome);
                 }
-                Ok(None) => Error::Unavailable(format!("other writers keep changing the table {}", self.place)),
+                Ok(None) => Error::Unavailable(format!("other writers keep changing the table {}", self.address)),
                 Err(error) => error,
             };
             if tries == COMMIT_TRIES {
@@ -327,15 +332,15 @@ impl Table {
         self.metadata().day_spec(self.schema()).ok_or_else(|| {
             Error::Invalid(format!(
                 "the table {} is not partitioned by day({DAY_COLUMN}) alone: set that partitioning, or choose a new table",
-                self.place
+                self.address
             ))
         })
     }
 }
 
 impl TableState {
-    fn new(place: &Place, version: Version) -> Result<Self> {
-        let unusable = |why: String| Error::Invalid(format!("cannot use the table {place}: {why}"));
+    fn new(address: &TableAddress, version: Version) -> Result<Self> {
+        let unusable = |why: String| Error::Invalid(format!("cannot use the table {address}: {why}"));
         let metadata = &version.metadata;
         let schema = metadata.schema_json(metadata.current_schema_id).and_then(Schema::from_json);
         let schema = schema.ok_or_else(|| unusable("its schema is not one of format version 2".to_owned()))?;

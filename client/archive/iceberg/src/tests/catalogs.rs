@@ -10,7 +10,7 @@ fn oauth(secret: &str) -> Login {
 async fn world_with(login: Login) -> World {
     let world = World::new(Home::Catalog).await;
     world.server.state().token = Some("first".to_owned());
-    World { place: catalog(&world.server, login), ..world }
+    World { address: catalog(&world.server, login), ..world }
 }
 
 fn count(world: &World, part: &str) -> usize {
@@ -24,10 +24,10 @@ async fn names_are_encoded_and_namespaces_created() {
     assert_eq!(count(&world, "GET /v1/config?warehouse=s3%3A%2F%2Flake"), 1);
     assert_eq!(count(&world, "/namespaces/lake%1Fraw/tables/shop.events"), 1);
 
-    let Place::Catalog(place) = world.place else { panic!("it is a catalog") };
+    let TableAddress::Catalog(address) = world.address else { panic!("it is a catalog") };
     for name in ["orders", "lake.", ".orders", "lake.\"orders", "lake.\"..\""] {
-        let place = Place::Catalog(CatalogPlace { table: name.to_owned(), ..place.clone() });
-        assert!(Table::load(&place).await.err().unwrap().to_string().contains("NAMESPACE.NAME"), "{name}");
+        let address = TableAddress::Catalog(CatalogAddress { table: name.to_owned(), ..address.clone() });
+        assert!(Table::load(&address).await.err().unwrap().to_string().contains("NAMESPACE.NAME"), "{name}");
     }
 }
 
@@ -64,7 +64,7 @@ async fn a_wrong_login_is_denied_and_not_repeated_in_the_error() {
     for login in [Login::Token(Secret::Text("wrong".to_owned())), oauth("wrong"), Login::None] {
         let world = world_with(login).await;
         let Err(Error::Denied(text)) = world.create().await else { panic!("it should be denied") };
-        assert!(text.contains("check the login") && !format!("{text} {:?}", world.place).contains("wrong"), "{text}");
+        assert!(text.contains("check the login") && !format!("{text} {:?}", world.address).contains("wrong"), "{text}");
     }
 }
 
@@ -93,8 +93,8 @@ async fn another_uri_is_followed_only_on_the_same_server() {
     assert_eq!(other.state().requests, []);
 
     world.server.state().overrides.insert("uri", format!("{}/", world.server.url));
-    let Place::Catalog(place) = world.place else { panic!("it is a catalog") };
-    let branch = Place::Catalog(CatalogPlace { url: format!("{}/main", world.server.url), ..place });
+    let TableAddress::Catalog(address) = world.address else { panic!("it is a catalog") };
+    let branch = TableAddress::Catalog(CatalogAddress { url: format!("{}/main", world.server.url), ..address });
     assert!(Table::load(&branch).await.unwrap().is_some());
 }
 

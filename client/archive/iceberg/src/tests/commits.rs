@@ -7,7 +7,7 @@ use super::*;
 async fn a_table_is_created_once_and_keeps_its_offsets() {
     for home in HOMES {
         let world = World::new(home).await;
-        assert!(Table::load(&world.place).await.unwrap().is_none());
+        assert!(Table::load(&world.address).await.unwrap().is_none());
         let mut table = world.create().await.unwrap();
         table.check_writable().await.unwrap();
         assert_eq!((table.offsets(), table.snapshot_id()), (None, None));
@@ -112,12 +112,12 @@ async fn a_schema_only_gets_wider() {
 
     for home in [Home::Folder, Home::Catalog] {
         let (world, mut table) = World::with_table(home, 1).await;
-        let (mut rival, mut appender) = (world.load().await, world.load().await);
+        let (mut other_writer, mut appender) = (world.load().await, world.load().await);
         assert_eq!(table.set_schema(&wider, &properties).await, Ok(Outcome::Committed));
         let same_id = schema(&[Field::optional(3, "c", Type::Int)]);
-        assert_eq!(rival.set_schema(&same_id, &none).await, Ok(Outcome::Overtaken));
-        assert_eq!(rival.set_schema(&wider, &none).await, Ok(Outcome::Committed));
-        assert_eq!(rival.set_schema(&schema(&[]), &none).await, Ok(Outcome::Overtaken));
+        assert_eq!(other_writer.set_schema(&same_id, &none).await, Ok(Outcome::Overtaken));
+        assert_eq!(other_writer.set_schema(&wider, &none).await, Ok(Outcome::Committed));
+        assert_eq!(other_writer.set_schema(&schema(&[]), &none).await, Ok(Outcome::Overtaken));
         archive(&mut appender, 1..2).await;
 
         let table = world.load().await;

@@ -17,8 +17,8 @@ use self::server::Server;
 use crate::format::manifest::{self, Manifest};
 use crate::format::metadata::{Metadata, Snapshot};
 use crate::{
-    CatalogPlace, ColumnMetrics, DAY_COLUMN, DataFile, Field, Login, Merge, Offsets, Outcome, Place, Result, S3Options,
-    Schema, Table, Type,
+    CatalogAddress, ColumnMetrics, DAY_COLUMN, DataFile, Field, Login, Merge, Offsets, Outcome, Result, S3Options,
+    Schema, Table, TableAddress, Type,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -32,7 +32,7 @@ const HOMES: [Home; 3] = [Home::Folder, Home::Bucket, Home::Catalog];
 const DAY: Option<i32> = Some(20_000);
 
 struct World {
-    place: Place,
+    address: TableAddress,
     server: Server,
     folder: TempDir,
 }
@@ -41,12 +41,12 @@ impl World {
     async fn new(home: Home) -> Self {
         let (server, folder) = (Server::start().await, TempDir::new().unwrap());
         let options = S3Options { endpoint: Some(server.url.clone()), ..S3Options::default() };
-        let place = match home {
-            Home::Folder => Place::Folder(folder.path().join("lake/my table")),
-            Home::Bucket => Place::parse("s3://lake/table/", options).unwrap(),
+        let address = match home {
+            Home::Folder => TableAddress::Folder(folder.path().join("lake/my table")),
+            Home::Bucket => TableAddress::parse("s3://lake/table/", options).unwrap(),
             Home::Catalog => catalog(&server, Login::None),
         };
-        Self { place, server, folder }
+        Self { address, server, folder }
     }
 
     /// Returns a table with a commit for each of the first offsets.
@@ -60,15 +60,15 @@ impl World {
     }
 
     async fn create(&self) -> Result<Table> {
-        Table::create(&self.place, &schema(&[]), BTreeMap::new()).await
+        Table::create(&self.address, &schema(&[]), BTreeMap::new()).await
     }
 
     async fn load(&self) -> Table {
-        Table::load(&self.place).await.unwrap().unwrap()
+        Table::load(&self.address).await.unwrap().unwrap()
     }
 
     async fn load_error(&self) -> String {
-        Table::load(&self.place).await.err().unwrap().to_string()
+        Table::load(&self.address).await.err().unwrap().to_string()
     }
 
     /// Commits as another program.
@@ -93,20 +93,20 @@ impl World {
     /// Checks that the table has each record below `end` once, and that all snapshots have all their files.
     async fn check(&self, end: i64) {
         let table = self.load().await;
-        assert_eq!(table.offsets(), offsets(end).as_ref(), "{}", self.place);
+        assert_eq!(table.offsets(), offsets(end).as_ref(), "{}", self.address);
         for snapshot in &metadata_of(&table).snapshots {
             let records = records_of(&table, snapshot).await;
             if Some(snapshot.snapshot_id) == table.snapshot_id() {
-                assert_eq!(records, Vec::from_iter(0..end), "{}", self.place);
+                assert_eq!(records, Vec::from_iter(0..end), "{}", self.address);
                 assert_eq!(snapshot.summary["total-records"], end.to_string());
             }
         }
     }
 }
 
-fn catalog(server: &Server, login: Login) -> Place {
+fn catalog(server: &Server, login: Login) -> TableAddress {
     let (url, table) = (format!("{}/", server.url), r#"lake.raw."shop.events""#.to_owned());
-    Place::Catalog(CatalogPlace {
+    TableAddress::Catalog(CatalogAddress {
         url,
         table,
         warehouse: Some("s3://lake".into()),

@@ -149,7 +149,7 @@ async fn the_files_of_a_catalogs_table_get_no_second_table() {
 
 #[test]
 fn a_location_is_a_folder_or_a_bucket() {
-    let parse = |text| Place::parse(text, S3Options::default()).map(|place| place.to_string());
+    let parse = |text| TableAddress::parse(text, S3Options::default()).map(|address| address.to_string());
     assert_eq!(parse("./a b"), Ok("./a b".to_owned()));
     assert_eq!(parse("file:///a/b/"), Ok("/a/b".to_owned()));
     assert_eq!(parse(" S3A://lake//a/ "), Ok("s3://lake/a".to_owned()));

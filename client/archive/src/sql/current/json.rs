@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use highwater_common::wording::count;
 
-use super::doubt::{Doubt, Doubts};
+use super::caveat::{Caveat, Caveats};
 use super::json_column::{EventFacts, JsonColumn};
 use super::{Changes, Column, UNDECODED_KEY, newest_cell};
 use crate::limits;
@@ -65,13 +65,13 @@ impl JsonEvents {
         }
 
         let unseen = JsonColumn::default();
-        let mut doubts = Doubts::default();
+        let mut caveats = Caveats::default();
         let mut columns = Vec::new();
         let mut pointers = Vec::new();
         for (index, name) in names.iter().enumerate() {
             let column = self.columns.get(&**name).unwrap_or(&unseen);
             let field = fields.get(&**name).copied();
-            column.add_doubts(name, field.is_some(), self.rows, &mut doubts);
+            column.add_caveats(name, field.is_some(), self.rows, &mut caveats);
 
             let cells = if column.needs_all_digits(field) { "exact_after" } else { "after" };
             let typed = column.typed(name, &newest_cell(index), field);
@@ -94,15 +94,15 @@ impl JsonEvents {
       map_from_entries([(own.field, own) FOR own IN highwater_row_fields(value)]) AS about"
             ),
             columns,
-            doubts: self.warnings(doubts),
+            caveats: self.warnings(caveats),
         })
     }
 
-    fn warnings<'a>(&'a self, mut doubts: Doubts<'a>) -> Vec<String> {
+    fn warnings<'a>(&'a self, mut caveats: Caveats<'a>) -> Vec<String> {
         for (name, keys) in &self.key_names {
-            doubts.add_if(*keys < self.keys, Doubt::KeyChanged, name);
+            caveats.add_if(*keys < self.keys, Caveat::KeyChanged, name);
         }
-        let mut warnings = doubts.warnings();
+        let mut warnings = caveats.warnings();
         if self.other_values > 0 {
             warnings.push(format!("it leaves out {} without the field op", count(self.other_values, "record")));
         }

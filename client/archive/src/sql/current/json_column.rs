@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_schema::{Meaning, Outline};
 
-use super::doubt::{Doubt, Doubts};
+use super::caveat::{Caveat, Caveats};
 use crate::rows::connect_decimals::DECIMAL;
 use crate::rows::json::{Json, Kind};
 use crate::rows::{DECIMAL_DIGITS, OPEN_SCALE, decimal_text, number};
@@ -118,12 +118,12 @@ impl JsonColumn {
     }
 
     /// `rows` counts the events of the whole table.
-    pub(super) fn add_doubts<'a>(&self, name: &'a str, has_schema: bool, rows: u64, doubts: &mut Doubts<'a>) {
-        doubts.add_if(self.cells < rows && !self.is_in_snapshot, Doubt::Lacking, name);
-        doubts.add_if(self.has_several_kinds || self.has_several_declarations, Doubt::Retyped, name);
-        doubts.add_if(self.has_long_array && self.has_null_in_update, Doubt::LostArray, name);
+    pub(super) fn add_caveats<'a>(&self, name: &'a str, has_schema: bool, rows: u64, caveats: &mut Caveats<'a>) {
+        caveats.add_if(self.cells < rows && !self.is_in_snapshot, Caveat::Lacking, name);
+        caveats.add_if(self.has_several_kinds || self.has_several_declarations, Caveat::Retyped, name);
+        caveats.add_if(self.has_long_array && self.has_null_in_update, Caveat::LostArray, name);
         if !has_schema {
-            doubts.add_if(self.has_padded_base64 && !self.has_other_text, Doubt::Base64, name);
+            caveats.add_if(self.has_padded_base64 && !self.has_other_text, Caveat::Base64, name);
         }
     }
 

@@ -3,7 +3,7 @@
 //! `history.sql` finds the events of each row that still exists, in the same way for all formats. A format supplies expressions
 //! for the parts of an event. A cell that may be wrong fails the queries that use it, or is the subject of a warning.
 
-mod doubt;
+mod caveat;
 mod json;
 mod json_column;
 mod schema;
@@ -34,7 +34,7 @@ pub(super) struct Changes {
     row_parts: String,
     columns: Vec<Column>,
     /// Why the view may differ from the table.
-    pub(super) doubts: Vec<String>,
+    pub(super) caveats: Vec<String>,
 }
 
 struct Column {

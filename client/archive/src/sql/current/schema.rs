@@ -2,7 +2,7 @@
 
 use highwater_iceberg::{Field, Schema, Type};
 
-use super::doubt::{Doubt, Doubts};
+use super::caveat::{Caveat, Caveats};
 use super::{Changes, Column, UNDECODED_KEY, newest_cell};
 use crate::rows::Drift;
 use crate::rows::kafka::DECODED_KEY;
@@ -22,12 +22,12 @@ fn row_fields(schema: &Schema) -> Option<&[Field]> {
 
 pub(in crate::sql) fn changes_of_columns(schema: &Schema, drift: &Drift) -> Option<Changes> {
     let fields = row_fields(schema)?;
-    let mut doubts = Doubts::default();
+    let mut caveats = Caveats::default();
     let mut columns = Vec::new();
     for (index, field) in fields.iter().enumerate() {
-        doubts.add_if(is_in_some_schemas(schema, "after", field, drift), Doubt::Lacking, &field.name);
-        doubts.add_if(drift.retyped.contains(&field.id), Doubt::Retyped, &field.name);
-        doubts.add_if(lacks_placeholder(&field.kind), Doubt::LostArray, &field.name);
+        caveats.add_if(is_in_some_schemas(schema, "after", field, drift), Caveat::Lacking, &field.name);
+        caveats.add_if(drift.retyped.contains(&field.id), Caveat::Retyped, &field.name);
+        caveats.add_if(lacks_placeholder(&field.kind), Caveat::LostArray, &field.name);
 
         let name = quoted_text(&field.name);
         let typed = format!("highwater_fitting({}, {name}, about)", newest_cell(index));
@@ -39,7 +39,7 @@ pub(in crate::sql) fn changes_of_columns(schema: &Schema, drift: &Drift) -> Opti
     let mut has_key_changed = false;
     for field in key_fields {
         let is_in_some_keys = is_in_some_schemas(schema, DECODED_KEY, field, drift);
-        doubts.add_if(is_in_some_keys, Doubt::KeyChanged, &field.name);
+        caveats.add_if(is_in_some_keys, Caveat::KeyChanged, &field.name);
         has_key_changed |= is_in_some_keys;
     }
 
@@ -52,7 +52,7 @@ pub(in crate::sql) fn changes_of_columns(schema: &Schema, drift: &Drift) -> Opti
         row_source: "after, kafka_error",
         row_parts: "after, kafka_error AS about".to_owned(),
         columns,
-        doubts: doubts.warnings(),
+        caveats: caveats.warnings(),
     })
 }
 

@@ -66,7 +66,7 @@ impl Habits {
     }
 
     /// Warns if the last row is sent although it is the only one that looks like a note.
-    pub(super) fn doubt(&self) -> Option<String> {
+    pub(super) fn warning(&self) -> Option<String> {
         const USUAL_ROWS: u64 = 5;
         let is_odd = self.is_last_text && self.texts == 1 && self.rows > USUAL_ROWS;
         is_odd.then(|| {

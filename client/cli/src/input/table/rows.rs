@@ -132,7 +132,7 @@ impl<'a> Rows<'a> {
                     "skipped {rows} of notes below the table, from {first} in row {number} on (--footer-rows)"
                 ));
             }
-            remarks.extend(self.habits.doubt());
+            remarks.extend(self.habits.warning());
         }
         remarks.extend(totals.warning());
         remarks

@@ -71,9 +71,9 @@ impl<'a> Survey<'a> {
             return Err(Error::other(question));
         }
         self.describe(mark, &mut findings.detected);
-        findings.warnings.extend(self.doubt_about_header());
+        findings.warnings.extend(self.header_warning());
         findings.warnings.extend(self.rows.remarks());
-        findings.warnings.extend(self.doubts_about_types(mark));
+        findings.warnings.extend(self.type_warnings(mark));
 
         let mut all = Vec::new();
         for (index, name) in self.names.iter().enumerate() {
@@ -125,7 +125,7 @@ impl<'a> Survey<'a> {
         }
     }
 
-    fn doubt_about_header(&self) -> Option<String> {
+    fn header_warning(&self) -> Option<String> {
         if self.options.flags.header_row.is_some() {
             return None;
         }
@@ -177,18 +177,18 @@ impl<'a> Survey<'a> {
         columns.find_map(|(name, tally)| Some(format!("the column {} {}", shown(name), tally.question(mark)?)))
     }
 
-    fn doubts_about_types(&self, mark: Option<DecimalMark>) -> Vec<String> {
-        let mut doubts = Vec::new();
+    fn type_warnings(&self, mark: Option<DecimalMark>) -> Vec<String> {
+        let mut warnings = Vec::new();
         for (name, tally) in self.names.iter().zip(&self.tallies) {
-            doubts.extend(tally.doubt(mark).map(|doubt| format!("the column {} {doubt}", shown(name))));
+            warnings.extend(tally.warning(mark).map(|warning| format!("the column {} {warning}", shown(name))));
         }
-        if doubts.len() > SHOWN_COLUMNS {
-            let others = doubts.drain(SHOWN_COLUMNS..).len();
-            doubts.push(format!(
+        if warnings.len() > SHOWN_COLUMNS {
+            let others = warnings.drain(SHOWN_COLUMNS..).len();
+            warnings.push(format!(
                 "there are such doubts about {}: --dry-run shows all types",
                 count(others, "more column")
             ));
         }
-        doubts
+        warnings
     }
 }

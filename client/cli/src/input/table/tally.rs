@@ -152,7 +152,7 @@ impl Tally {
     }
 
     /// Completes "the column …" if its cells may be misread. With `suspects_commas`, `1.200` may be 1200.
-    pub(super) fn doubt(&self, mark: Option<DecimalMark>) -> Option<String> {
+    pub(super) fn warning(&self, mark: Option<DecimalMark>) -> Option<String> {
         let mark = self.own_mark(mark);
         if !self.is_numeric() {
             return self.why_text();

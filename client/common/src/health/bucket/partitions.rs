@@ -59,17 +59,17 @@ pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
 
 /// Uploads that make progress are late, too, once more waits on a node than its disk has free.
 pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeBytes) -> Option<Problem> {
-    let mut room = free_bytes.clone();
+    let mut bytes_left = free_bytes.clone();
     for partition in partitions.iter().filter(|partition| partition.waiting_for.is_some()) {
-        if let Some(Some(bytes)) = room.get_mut(&partition.leader) {
+        if let Some(Some(bytes)) = bytes_left.get_mut(&partition.leader) {
             *bytes = bytes.saturating_sub(partition.waiting_bytes);
         }
     }
 
     let mut late = Vec::new();
     for &partition in partitions {
-        let lacks_room = matches!(room.get(&partition.leader), Some(Some(..0)));
-        if has_late_upload(partition) || lacks_room {
+        let lacks_space = matches!(bytes_left.get(&partition.leader), Some(Some(..0)));
+        if has_late_upload(partition) || lacks_space {
             late.push(partition);
         }
     }

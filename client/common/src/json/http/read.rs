@@ -287,9 +287,9 @@ pub(super) fn brief(message: &impl Display) -> String {
 
     impl Write for Start {
         fn write_str(&mut self, more: &str) -> fmt::Result {
-            let room = MESSAGE_BYTES - self.0.len();
-            self.0.push_str(&more[..more.floor_char_boundary(room)]);
-            if more.len() > room { Err(fmt::Error) } else { Ok(()) }
+            let bytes_left = MESSAGE_BYTES - self.0.len();
+            self.0.push_str(&more[..more.floor_char_boundary(bytes_left)]);
+            if more.len() > bytes_left { Err(fmt::Error) } else { Ok(()) }
         }
     }
 

@@ -21,7 +21,7 @@ mod checkpoints;
 mod compaction;
 mod flush;
 mod journal;
-mod place;
+mod location;
 mod records;
 mod replay;
 mod tail;
@@ -87,8 +87,8 @@ schedules![
     flush::rule_23_truncated_log_waits_for_its_checkpoint,
     flush::rule_23_failed_write_back_fails_the_sync,
     flush::rule_23_failed_write_back_in_the_background_makes_no_checkpoint,
-    place::rule_24_old_journal_is_refused,
-    place::rule_24_old_directory_is_refused,
+    location::rule_24_old_journal_is_refused,
+    location::rule_24_old_directory_is_refused,
 ];
 
 /// How many power cuts to try if a schedule leaves unsynced bytes.
@@ -162,7 +162,7 @@ fn every_schedule_is_listed() {
         include_str!("compaction.rs"),
         include_str!("flush.rs"),
         include_str!("journal.rs"),
-        include_str!("place.rs"),
+        include_str!("location.rs"),
         include_str!("records.rs"),
         include_str!("replay.rs"),
         include_str!("tail.rs"),

@@ -21,7 +21,7 @@ fn poll(history: &mut History, log: &[&str]) -> Verdict {
     let found =
         (0..).zip(log).filter(|(_, value)| !value.is_empty()).map(|(offset, value)| (offset, (*value).to_owned()));
     history.poll(PartitionId::default(), 0..log.len() as i64, &found.collect())?;
-    history.judge(&[(PartitionId::default(), 0)].into())
+    history.verify(&[(PartitionId::default(), 0)].into())
 }
 
 #[test]

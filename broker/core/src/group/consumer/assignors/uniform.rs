@@ -41,13 +41,13 @@ pub(super) fn assign(spec: &Spec) -> Target {
 
     let mut free = free.into_iter();
     for (id, count) in unfilled {
-        let mut room = quota - count;
+        let mut capacity = quota - count;
         if extra > 0 {
-            room += 1;
+            capacity += 1;
             extra -= 1;
         }
         let Some(assigned) = target.get_mut(&id) else { continue };
-        for (topic, partition) in free.by_ref().take(room) {
+        for (topic, partition) in free.by_ref().take(capacity) {
             assigned.entry(topic).or_default().insert(partition);
         }
     }

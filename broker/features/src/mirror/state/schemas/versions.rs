@@ -6,7 +6,7 @@ use highwater_core::controller::registry::{Code, RegistryError, VersionName};
 use highwater_protocol::mirror::Severity;
 use highwater_schema::limits::NESTING;
 use highwater_schema::{Checks, Schema, Source};
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::SchemaPass;
@@ -111,7 +111,7 @@ impl SchemaPass<'_> {
     /// Parses a version as an import would, but with the source's references.
     async fn check_syntax(&self, SubjectVersion { subject, definition, .. }: SubjectVersion) -> Result<(), Obstacle> {
         let texts = self.registry.sources(context_of(&subject), &definition.references, |_, _| None).await?;
-        let parsed = parse_with(self.pass.shell, Party::new("", "mirror", ()), move |_| {
+        let parsed = parse_with(self.pass.shell, CallerId::new("", "mirror", ()), move |_| {
             let sources: Vec<_> = texts.iter().map(|(name, text)| Source { name, text }).collect();
             Ok(Schema::parse(definition.format, &definition.text, &sources, Checks::Syntax).err())
         });

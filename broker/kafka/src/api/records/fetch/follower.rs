@@ -70,7 +70,7 @@ pub(super) fn preferred_replica(
 
 /// Whether a follower is close enough to the leader to serve consumers. Otherwise they are sent back to the leader.
 fn keeps_up(shell: &Shell, key: &ReplicaKey, node_id: i32) -> bool {
-    !shell.node.is_set_aside(node_id) && !shell.node.out_of_sync_nodes(key.topic_id, key.partition).contains(&node_id)
+    !shell.node.is_demoted(node_id) && !shell.node.out_of_sync_nodes(key.topic_id, key.partition).contains(&node_id)
 }
 
 fn is_alive_in_rack(shell: &Shell, image: &Image, rack: &str, node_id: i32) -> bool {

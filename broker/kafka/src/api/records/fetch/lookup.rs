@@ -100,8 +100,9 @@ pub(super) fn find_records(
     if from >= below || (max_bytes == 0 && !is_first) {
         return Ok(None);
     }
-    let party = rights.context.party(&partition.key().topic);
-    let find_from = |offset| shell.reads.find(party, partition, offset..below, max_bytes, is_first, options.isolation);
+    let caller_id = rights.context.caller_id(&partition.key().topic);
+    let find_from =
+        |offset| shell.reads.find(caller_id, partition, offset..below, max_bytes, is_first, options.isolation);
     let mut records = find_from(from)?;
     // Some clients continue only after the last record that they got, and would ask for such a batch again and again.
     if options.cover != Cover::EmptyBatch

@@ -163,7 +163,7 @@ async fn read_and_wait(
         if result.is_sufficient(options) || partitions.is_empty() || Instant::now() >= deadline {
             return result;
         }
-        if !context.shell.reads.waiting.admit(context.party(""), partitions) {
+        if !context.shell.reads.waiting.admit(context.caller_id(""), partitions) {
             // After an empty response, the consumer asks again at once.
             result.answer_at = (result.requested_bytes() == 0).then(|| deadline.min(started + POLLING_PAUSE));
             return result;

@@ -235,20 +235,20 @@ impl FetchResult {
         let mut slices = Vec::new();
         for PartitionResult { slot, mut data, slice } in self.partitions {
             if let Some(PartitionSlice { partition, records, below, ending }) = slice {
-                let party = context.party(&partition.key().topic);
+                let caller_id = context.caller_id(&partition.key().topic);
                 if let Records::Local(slice) = &records {
-                    reads.read_ahead(party, partition.as_ref(), slice, below, self.bytes);
+                    reads.read_ahead(caller_id, partition.as_ref(), slice, below, self.bytes);
                 }
                 let payload = match ending {
                     Some(Ending::Marker(gap)) => {
-                        let batches = reads.bytes_later(party, &partition, records).await;
+                        let batches = reads.bytes_later(caller_id, &partition, records).await;
                         batches.map(|batches| Payload::Bytes(gap.marker_after(batches)))
                     }
                     Some(Ending::Bridge(gap)) => {
-                        let batch = reads.bytes_later(party, &partition, records).await;
+                        let batch = reads.bytes_later(caller_id, &partition, records).await;
                         batch.map(|batch| Payload::Bytes(gap.bridge_after(batch)))
                     }
-                    None => reads.payload(party, &partition, records, &mut slices).await,
+                    None => reads.payload(caller_id, &partition, records, &mut slices).await,
                 };
                 match payload {
                     Ok(records) => data.records = Some(records),

@@ -20,7 +20,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
 use highwater_protocol::records::compression::{Compression, window_bytes};
-use highwater_services::base::sharing::Party;
+use highwater_services::base::sharing::CallerId;
 use highwater_services::prefix_limits::DiskClaim;
 use highwater_services::shell::Shell;
 use tokio::time::Instant;
@@ -31,7 +31,7 @@ use super::options::ProduceOptions;
 use crate::api::records::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
 use crate::api::records::record_check::BatchError;
 use crate::api::records::schemas::{Validator, passes_at_once};
-use crate::api::records::{decompression_turn, disk_limit};
+use crate::api::records::{decompression_budget, disk_limit};
 use crate::api::request::RequestContext;
 use crate::api::request::rights::Rights;
 
@@ -172,7 +172,7 @@ impl Stage {
         });
 
         // The other connections of this thread come first, once it has decompressed enough.
-        let is_deferred = checked.header.compression() != Ok(Compression::None) && decompression_turn::is_over();
+        let is_deferred = checked.header.compression() != Ok(Compression::None) && decompression_budget::is_over();
         let attempt = if is_deferred {
             Attempt::NeedsMoreWork(checked)
         } else {
@@ -212,7 +212,7 @@ impl Checked {
         config: &TopicConfig,
         options: &ProduceOptions,
     ) -> Result<Self, Rejected> {
-        if let Some(reason) = shell.node.why_no_room(target.replica.key()) {
+        if let Some(reason) = shell.node.why_no_space(target.replica.key()) {
             return Err(Rejected::Shortage(target.replica, Shortage::Disk(reason)));
         }
 
@@ -236,7 +236,7 @@ impl Checked {
     ) -> Result<Prepared, Rejected> {
         let shell = &context.shell;
         if !self.is_heavy {
-            decompression_turn::wait().await;
+            decompression_budget::wait().await;
             let config = options.config(&self.target.replica);
             self = match self.attempt(&config, shell.clock(), WorkLimit::Small)? {
                 Attempt::Done(prepared) => return Ok(prepared),
@@ -244,14 +244,14 @@ impl Checked {
             };
         }
 
-        let producer = context.party(&self.target.replica.key().topic);
-        self = match self.attempt_on_heavy_thread(shell, options, producer, WorkLimit::Turn).await? {
+        let producer = context.caller_id(&self.target.replica.key().topic);
+        self = match self.attempt_on_heavy_thread(shell, options, producer, WorkLimit::Usual).await? {
             Attempt::Done(prepared) => return Ok(prepared),
             Attempt::NeedsMoreWork(checked) => checked,
         };
 
         // This may take seconds. All such batches count as one caller, so they leave half of the threads to others.
-        let huge_batches = Party::new("", "huge batches", ());
+        let huge_batches = CallerId::new("", "huge batches", ());
         let attempt = self.attempt_on_heavy_thread(shell, options, huge_batches, WorkLimit::Unlimited).await?;
         let Attempt::Done(prepared) = attempt else { unreachable!("no batch needs more than unlimited work") };
         Ok(prepared)
@@ -261,7 +261,7 @@ impl Checked {
         self,
         shell: &Shell,
         options: &ProduceOptions,
-        caller: Party,
+        caller: CallerId,
         work_limit: WorkLimit,
     ) -> Result<Attempt, Rejected> {
         let config = options.config(&self.target.replica);

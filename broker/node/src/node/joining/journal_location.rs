@@ -1,17 +1,17 @@
-//! Checks `log.journal.dir` against the place of the journal, before a start moves it there.
+//! Checks `log.journal.dir` against the location of the journal, before a start moves it there.
 
 use highwater_storage::disk::Disk;
-use highwater_storage::journal::place::Place;
+use highwater_storage::journal::location::JournalLocation;
 
 use crate::base::options::NodeOptions;
 use crate::error::NodeError;
 
 /// Fails if the journal is on another disk, and the setting was forgotten.
-pub(crate) fn check_journal_place(disk: &dyn Disk, options: &NodeOptions) -> Result<(), NodeError> {
+pub(crate) fn check_journal_location(disk: &dyn Disk, options: &NodeOptions) -> Result<(), NodeError> {
     let root = &options.data_dir;
     let configured = options.storage.journal_dir.as_deref();
-    let place = Place::find(disk, root, configured)?;
-    match (place.other_dir(), configured) {
+    let location = JournalLocation::find(disk, root, configured)?;
+    match (location.other_dir(), configured) {
         (Some(other), None) => Err(NodeError::Identity(format!(
             "the journal of {root} is in {other}, but log.journal.dir is not set: set it to {other}, or to {root} to move the journal back",
             root = root.display(),

@@ -1,6 +1,6 @@
 //! Rule 24: a journal on another disk belongs to one data directory, at one time.
 
-use highwater_storage::journal::place::Place;
+use highwater_storage::journal::location::JournalLocation;
 use highwater_storage::store::OpenedStore;
 
 use super::*;
@@ -79,11 +79,11 @@ fn a_copy_of_the_data_directory_does_not_get_the_journal() {
     disk.rename(Path::new(ROOT), Path::new("/copy")).unwrap();
     [ROOT, "/data/journal"].iter().for_each(|dir| disk.create_dir(Path::new(dir)).unwrap());
     restore(&disk, &earlier, "/data/journal");
-    let error = Place::find(&disk, Path::new("/copy"), Some(Path::new("/first"))).unwrap_err();
+    let error = JournalLocation::find(&disk, Path::new("/copy"), Some(Path::new("/first"))).unwrap_err();
     assert!(error.to_string().contains("belongs to /data"), "{error}");
 
     disk.remove_file(Path::new("/data/journal/link")).unwrap();
-    assert!(Place::find(&disk, Path::new("/copy"), None).is_ok(), "the directory was only renamed");
+    assert!(JournalLocation::find(&disk, Path::new("/copy"), None).is_ok(), "the directory was only renamed");
     assert!(refusal(&disk).contains("`link` is missing"));
 }
 
@@ -104,8 +104,8 @@ fn a_move_leaves_the_journal_of_a_directory_that_is_not_in_sight() {
 fn a_new_data_directory_is_refused_beside_the_journal_of_an_old_one() {
     let (_, disk) = two_moments();
     let check = |root: &str| {
-        let place = Place::find(&disk, Path::new(root), Some(Path::new("/first"))).unwrap();
-        place.check_no_journal_waits(&disk, Path::new("/first"))
+        let location = JournalLocation::find(&disk, Path::new(root), Some(Path::new("/first"))).unwrap();
+        location.check_no_journal_waits(&disk, Path::new("/first"))
     };
     check(ROOT).unwrap();
     disk.rename(Path::new(ROOT), Path::new("/unmounted")).unwrap();

@@ -25,7 +25,7 @@ impl Restore {
     }
 
     /// `after` has the topics where they will be.
-    pub(super) async fn check_room(&self, survey: &Survey, after: &Image) -> Result<(), Rejection> {
+    pub(super) async fn check_disk_space(&self, survey: &Survey, after: &Image) -> Result<(), Rejection> {
         let mut needed: BTreeMap<i32, u64> = BTreeMap::new();
         for ((topic_id, index), bytes) in survey.downloads() {
             for node_id in after.partition(topic_id, index).into_iter().flat_map(|partition| partition.nodes()) {
@@ -38,13 +38,13 @@ impl Restore {
         let answers = join_all(questions).await;
         let mut short = Vec::new();
         for ((node_id, bytes), answer) in needed.into_iter().zip(answers) {
-            if let Some(room) = answer.map(|answer| answer.room_bytes)
-                && room < bytes
+            if let Some(free_bytes) = answer.map(|answer| answer.free_bytes)
+                && free_bytes < bytes
             {
                 short.push(format!(
                     "node {node_id} needs {} and can spare {}",
                     human_size(bytes.cast_signed()),
-                    human_size(room.cast_signed())
+                    human_size(free_bytes.cast_signed())
                 ));
             }
         }

@@ -34,7 +34,7 @@ pub(super) const GUARD: &str = "9999999999.journal";
 
 /// The location of a data directory's journal.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct JournalLocation {
     root: PathBuf,
     /// The folder on another disk, if the journal is there.
     folder: Option<PathBuf>,
@@ -51,7 +51,7 @@ struct Note {
     path: PathBuf,
 }
 
-impl Place {
+impl JournalLocation {
     /// Finds the journal without changing anything. A folder is looked for in `configured` first, because its volume may be
     /// mounted elsewhere now. Fails if it is missing, or does not belong to the directory as that is now.
     pub fn find(disk: &dyn Disk, root: &Path, configured: Option<&Path>) -> Result<Self, StorageError> {

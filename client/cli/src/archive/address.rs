@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use highwater_iceberg::{CatalogPlace, Login, Place, S3Options, Secret};
+use highwater_iceberg::{CatalogAddress, Login, S3Options, Secret, TableAddress};
 
 use crate::failure::Failure;
 use crate::password;
@@ -14,7 +14,7 @@ const S3: &str = "S3";
 
 /// A table in a catalog, and access to S3.
 #[derive(clap::Args, Clone, Debug)]
-pub(crate) struct PlaceFlags {
+pub(crate) struct AddressFlags {
     /// Find the table in the Iceberg REST catalog at this URL.
     #[arg(long, value_name = "URL", requires = "table", help_heading = CATALOG)]
     catalog: Option<String>,
@@ -54,17 +54,17 @@ pub(crate) struct PlaceFlags {
     instance_credentials: bool,
 }
 
-impl PlaceFlags {
+impl AddressFlags {
     /// Returns the one table of an archiver.
-    pub(crate) fn place(&self, location: Option<&str>) -> Result<Option<Place>, Failure> {
+    pub(crate) fn address(&self, location: Option<&str>) -> Result<Option<TableAddress>, Failure> {
         if self.table.len() > 1 {
             return Err(usage("an archiver writes one table: give --table once"));
         }
-        Ok(self.places(location.as_slice())?.pop())
+        Ok(self.addresses(location.as_slice())?.pop())
     }
 
     /// Returns the tables at folders or URLs, or those of the catalog.
-    pub(crate) fn places(&self, locations: &[impl AsRef<str>]) -> Result<Vec<Place>, Failure> {
+    pub(crate) fn addresses(&self, locations: &[impl AsRef<str>]) -> Result<Vec<TableAddress>, Failure> {
         if !locations.is_empty() && self.catalog.is_some() {
             return Err(usage("name either a folder or s3:// URL, or --catalog and --table"));
         }
@@ -74,14 +74,16 @@ impl PlaceFlags {
             asks_instance: self.instance_credentials,
         };
 
-        let mut places = Vec::new();
+        let mut addresses = Vec::new();
         for location in locations {
-            places.push(Place::parse(location.as_ref(), options.clone()).map_err(|error| usage(&error.to_string()))?);
+            addresses.push(
+                TableAddress::parse(location.as_ref(), options.clone()).map_err(|error| usage(&error.to_string()))?,
+            );
         }
         if let Some(url) = &self.catalog {
             let login = self.login()?;
             for table in &self.table {
-                places.push(Place::Catalog(CatalogPlace {
+                addresses.push(TableAddress::Catalog(CatalogAddress {
                     url: url.clone(),
                     table: table.clone(),
                     warehouse: self.warehouse.clone(),
@@ -92,10 +94,10 @@ impl PlaceFlags {
         }
 
         let has_s3_flags = options.endpoint.is_some() || options.region.is_some() || options.asks_instance;
-        if has_s3_flags && places.iter().all(|place| matches!(place, Place::Folder(_))) {
+        if has_s3_flags && addresses.iter().all(|address| matches!(address, TableAddress::Folder(_))) {
             return Err(usage("--s3-endpoint, --s3-region and --instance-credentials need an s3:// URL or --catalog"));
         }
-        Ok(places)
+        Ok(addresses)
     }
 
     fn login(&self) -> Result<Login, Failure> {

@@ -7,16 +7,16 @@ use crate::error::Result;
 use crate::rows::{DeclaredColumn, Format, kafka};
 
 /// Returns a warning for each doubt.
-pub async fn doubts(table: &Table) -> Result<Vec<String>> {
-    let mut doubts = Vec::new();
+pub async fn caveats(table: &Table) -> Result<Vec<String>> {
+    let mut caveats = Vec::new();
     if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {
-        doubts.push("the table lacks records that were unreadable, or deleted before they were archived".to_owned());
+        caveats.push("the table lacks records that were unreadable, or deleted before they were archived".to_owned());
     }
     if table.offsets().is_some_and(|offsets| offsets.repeats) {
-        doubts.push("the table also has the rows of a log that was truncated or replaced".to_owned());
+        caveats.push("the table also has the rows of a log that was truncated or replaced".to_owned());
     }
     if let Some(time) = table.properties().get(MISSED_TOMBSTONES) {
-        doubts.push(format!(
+        caveats.push(format!(
             "compaction may have removed tombstones before they were archived at {time}, so the table may keep keys \
              that were deleted: for the present keys, query the topic without the table"
         ));
@@ -24,12 +24,12 @@ pub async fn doubts(table: &Table) -> Result<Vec<String>> {
 
     match table.check_no_catalog().await {
         Err(highwater_iceberg::Error::Invalid(why)) => {
-            doubts.push(format!("the query does not see a catalog's commits: {why}"))
+            caveats.push(format!("the query does not see a catalog's commits: {why}"))
         }
         checked => checked?,
     }
     if let Some(id) = table.foreign_change() {
-        doubts.push(format!(
+        caveats.push(format!(
             "another program has changed rows of the table in snapshot {id}, so they may differ from the topic's"
         ));
     }
@@ -37,12 +37,12 @@ pub async fn doubts(table: &Table) -> Result<Vec<String>> {
     // Such a table gets its columns with its first records. Other late fields were not in the older records.
     let first_id = table.first_schema_id().map(|id| id.max(1));
     if stored_format(table)? == Format::Schema && is_late(table, first_id, kafka::DECODED_KEY) {
-        doubts.push(format!(
+        caveats.push(format!(
             "the column {} was added later, and is null in older rows: there, only kafka_key has the keys",
             kafka::DECODED_KEY
         ));
     }
-    Ok(doubts)
+    Ok(caveats)
 }
 
 /// Returns the declared columns that the oldest rows of a table lack.

@@ -8,9 +8,9 @@ use tokio::sync::OwnedMutexGuard;
 
 /// One lock for each name that is in use.
 #[derive(Default)]
-pub struct NamedTurns(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
+pub struct NamedLocks(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
 
-impl NamedTurns {
+impl NamedLocks {
     /// Locks a name. Callers get the lock in FIFO order.
     pub(crate) fn take(&self, name: &str) -> impl Future<Output = OwnedMutexGuard<()>> + use<> {
         let mut locks = self.0.lock();

@@ -11,10 +11,10 @@ use crate::{Error, Result};
 const SETTING_NAMES: SettingNames = SettingNames { bucket: "the location", endpoint: "--s3-endpoint", separator: ' ' };
 
 #[derive(Clone, Debug)]
-pub enum Place {
+pub enum TableAddress {
     Folder(PathBuf),
     S3 { url: String, options: S3Options },
-    Catalog(CatalogPlace),
+    Catalog(CatalogAddress),
 }
 
 /// AWS's variables fill in what is missing here.
@@ -28,7 +28,7 @@ pub struct S3Options {
 
 /// A table of a REST catalog.
 #[derive(Clone, Debug)]
-pub struct CatalogPlace {
+pub struct CatalogAddress {
     pub url: String,
     /// `NAMESPACE.NAME`. A part with a dot in it stands in double quotes.
     pub table: String,
@@ -76,7 +76,7 @@ impl Secret {
     }
 }
 
-impl Place {
+impl TableAddress {
     /// Parses the path of a folder, `file:///PATH` or `s3://BUCKET/PREFIX`.
     pub fn parse(text: &str, options: S3Options) -> Result<Self> {
         let invalid = |why: &str| Error::Invalid(why.to_owned());
@@ -114,7 +114,7 @@ impl S3Options {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for TableAddress {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Folder(path) => path.display().fmt(formatter),
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_folder_is_taken_as_other_programs_write_it() {
-        let parse = |text| Place::parse(text, S3Options::default()).map(|place| place.to_string());
+        let parse = |text| TableAddress::parse(text, S3Options::default()).map(|address| address.to_string());
         for text in ["/lake/t", "/lake/t\r", "file:/lake/t", "file:///lake/t"] {
             assert_eq!(parse(text).as_deref(), Ok("/lake/t"), "{text}");
         }
@@ -152,7 +152,7 @@ mod tests {
     /// A URL may contain the name of a node's setting.
     #[test]
     fn an_error_names_the_flags_and_repeats_the_url_unchanged() {
-        let error = Place::parse("gs://remote.bucket/remote.endpoint", S3Options::default()).unwrap_err();
+        let error = TableAddress::parse("gs://remote.bucket/remote.endpoint", S3Options::default()).unwrap_err();
         assert_eq!(
             error.to_string(),
             "the location gs://remote.bucket/remote.endpoint: write s3://remote.bucket/remote.endpoint, and set \

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 const SHOWN_COLUMNS: usize = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Doubt {
+pub(super) enum Caveat {
     KeyChanged,
     Lacking,
     Retyped,
@@ -15,27 +15,27 @@ pub(super) enum Doubt {
 
 /// The columns of each doubt.
 #[derive(Default)]
-pub(super) struct Doubts<'a>(BTreeMap<Doubt, Vec<&'a str>>);
+pub(super) struct Caveats<'a>(BTreeMap<Caveat, Vec<&'a str>>);
 
-impl<'a> Doubts<'a> {
-    pub(super) fn add_if(&mut self, condition: bool, doubt: Doubt, column: &'a str) {
+impl<'a> Caveats<'a> {
+    pub(super) fn add_if(&mut self, condition: bool, caveat: Caveat, column: &'a str) {
         if condition {
-            self.0.entry(doubt).or_default().push(column);
+            self.0.entry(caveat).or_default().push(column);
         }
     }
 
     pub(super) fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
-        for (doubt, columns) in &self.0 {
+        for (caveat, columns) in &self.0 {
             let shown = &columns[..columns.len().min(SHOWN_COLUMNS)];
             let more = if shown.len() < columns.len() { " and others" } else { "" };
-            warnings.push(format!("the columns {shown:?}{more} {}", doubt.text()));
+            warnings.push(format!("the columns {shown:?}{more} {}", caveat.text()));
         }
         warnings
     }
 }
 
-impl Doubt {
+impl Caveat {
     fn text(self) -> &'static str {
         match self {
             Self::KeyChanged => {

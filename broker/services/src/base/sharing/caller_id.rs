@@ -10,13 +10,13 @@ static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 ///
 /// It keeps hashes of the names, so that a copy costs nothing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Party {
+pub struct CallerId {
     user: u64,
     subject: u64,
     member: u64,
 }
 
-impl Party {
+impl CallerId {
     /// Identifies a caller. The subject is what the user works on, such as a topic or an endpoint. A member is a client
     /// or a subscription.
     pub fn new(user: &str, subject: impl Hash, member: impl Hash) -> Self {
