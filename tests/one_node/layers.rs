@@ -37,9 +37,9 @@ fn no_crate_has_a_circle() {
 #[test]
 fn folders_of_the_process_keep_their_order() {
     let services =
-        "base config events tls outgoing bucket security read queue feature_state shell memory_users prefix_limits";
+        "base config events tls outgoing bucket security read queue cluster resource_limits telemetry data prefix_limits";
     check_order("broker/services/src", "crate", services);
-    check_order("broker/features/src", "crate", "registry backup mirror record_schemas push");
+    check_order("broker/features/src", "crate", "registry backup mirror record_schemas push memory_users server");
     check_order("broker/kafka/src", "crate", "api server peer dead_letters");
     check_order("broker/web/src", "crate", "metrics http");
     check_order("broker/src", "crate", "allocator start commands testing");

@@ -4,14 +4,15 @@
 
 pub mod base;
 pub mod bucket;
+pub mod cluster;
 pub mod config;
+pub mod data;
 pub mod events;
-pub mod feature_state;
-pub mod memory_users;
 pub mod outgoing;
 pub mod prefix_limits;
 pub mod queue;
 pub mod read;
+pub mod resource_limits;
 pub mod security;
-pub mod shell;
+pub mod telemetry;
 pub mod tls;

@@ -4,10 +4,10 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 
 use highwater_core::controller::image::Listener;
+use highwater_features::server::Server;
 use highwater_services::config::address::joined;
 use highwater_services::config::listeners::EXTERNAL;
 use highwater_services::events::output::STDERR;
-use highwater_services::shell::Shell;
 use serde::Serialize;
 
 /// A client listener, as clients see it.
@@ -47,9 +47,9 @@ pub struct Banner {
 }
 
 impl Banner {
-    pub(super) fn new(shell: &Shell, advertised: Vec<Listener>, http: SocketAddr, registry: SocketAddr) -> Self {
-        let config = &shell.config;
-        let nodes = shell.node.node_addresses();
+    pub(super) fn new(server: &Server, advertised: Vec<Listener>, http: SocketAddr, registry: SocketAddr) -> Self {
+        let config = server.config();
+        let nodes = server.node().node_addresses();
         let listed = if nodes.len() > 1 {
             nodes.iter().map(|(node_id, address)| format!("{node_id}={address}")).collect()
         } else {
@@ -70,7 +70,7 @@ impl Banner {
             schema_registry_url: local_url(&registry.to_string(), config.tls.is_some()),
             has_http_tls: config.tls.is_some(),
             node_id: config.node_id,
-            cluster_id: shell.image().cluster_id.to_string(),
+            cluster_id: server.image().cluster_id.to_string(),
             dir: config.dir.display().to_string(),
         }
     }

@@ -4,32 +4,29 @@ use std::sync::Arc;
 
 use highwater_core::controller::requests;
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
-use highwater_services::base::actions::Actions;
+use highwater_features::server::Server;
 use highwater_services::base::limits::CONTROLLER_WAIT;
-use highwater_services::shell::Shell;
 use tokio::time::sleep;
 
 use super::limits::SECRET_CHECK;
 
 /// Creates the secret if the cluster has none. The controller keeps the first one that it gets.
-pub(crate) async fn create(shell: &Arc<Shell>) {
-    if shell.image().security.secret.is_some() {
+pub(crate) async fn create(server: &Arc<Server>) {
+    if server.image().security.secret.is_some() {
         return;
     }
     let mut secret = [0; SECRET_BYTES];
     getrandom::fill(&mut secret).expect("the operating system gives random numbers");
     let request = requests::CreateSecret(ClusterSecret(secret));
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = server.cluster().act(|actions| server.cluster().ask_controller(request, CONTROLLER_WAIT, actions));
     // Without an answer, the next attempt follows.
     drop(reply.await);
 }
 
 /// Tries again until the cluster has a secret.
-pub(crate) async fn ensure(shell: Arc<Shell>) {
-    while shell.image().security.secret.is_none() {
-        create(&shell).await;
+pub(crate) async fn ensure(server: Arc<Server>) {
+    while server.image().security.secret.is_none() {
+        create(&server).await;
         sleep(SECRET_CHECK).await;
     }
 }

@@ -12,21 +12,21 @@ use std::time::UNIX_EPOCH;
 use highwater_core::controller::backup::UsedIds;
 use highwater_core::controller::restore::Step;
 use highwater_features::backup::make_step;
+use highwater_features::server::Server;
 use highwater_services::base::limits::CONTROLLER_CHECK;
 use highwater_services::base::random;
-use highwater_services::shell::Shell;
 
 const FILE: &str = "created";
 
 /// Call it before clients can connect.
-pub(super) async fn skip_ids_if_copied(shell: &Arc<Shell>) {
-    if let Err(error) = check(shell).await {
+pub(super) async fn skip_ids_if_copied(server: &Arc<Server>) {
+    if let Err(error) = check(server).await {
         tracing::debug!(%error, "cannot tell whether the data directory is a copy");
     }
 }
 
-async fn check(shell: &Arc<Shell>) -> io::Result<()> {
-    let path = shell.config.dir.join(FILE);
+async fn check(server: &Arc<Server>) -> io::Result<()> {
+    let path = server.config().dir.join(FILE);
     let mut file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
     let created = file.metadata()?.created().unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH).unwrap_or_default();
     let created = format!("{:020}\n", created.as_nanos());
@@ -39,7 +39,7 @@ async fn check(shell: &Arc<Shell>) -> io::Result<()> {
     // The ids come first, so that a crash in between skips them twice, and not never.
     if !noted.is_empty() {
         tracing::info!("the data directory is a copy; skipping the ids that its original may have given out");
-        while make_step(shell, Step::skip_ids(UsedIds::default(), random())).await.is_err() {
+        while make_step(server.backups(), Step::skip_ids(UsedIds::default(), random())).await.is_err() {
             tokio::time::sleep(CONTROLLER_CHECK).await;
         }
     }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use highwater_core::controller::requests;
 use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
+use highwater_features::server::Server;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::config::Password;
 use highwater_services::security::password::credential;
-use highwater_services::shell::Shell;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{sleep, timeout};
 
@@ -16,8 +16,8 @@ use super::limits::{FIRST_TOPICS_WAIT, SECRET_CHECK};
 
 /// Creates all configured users, and waits a moment for them. The task that it returns goes on if that took
 /// longer.
-pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
-    let this = Arc::clone(shell);
+pub(crate) async fn create(server: &Arc<Server>) -> JoinHandle<()> {
+    let this = Arc::clone(server);
     let mut creation = tokio::spawn(async move {
         for (user, password) in &this.config.security.first_users {
             if exists(&this, user) {
@@ -32,13 +32,13 @@ pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
     creation
 }
 
-fn exists(shell: &Shell, user: &str) -> bool {
-    shell.image().security.credentials.of_user(user).is_some()
+fn exists(server: &Server, user: &str) -> bool {
+    server.image().security.credentials.of_user(user).is_some()
 }
 
 /// Creates a user, unless another broker does at the same time: all get the same password. Returns false if the caller
 /// has to try again.
-async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> bool {
+async fn create_user(server: &Arc<Server>, user: &str, password: &Password) -> bool {
     let password = password.clone();
     let derived = spawn_blocking(move || {
         ScramMechanism::ALL.map(|mechanism| (mechanism, credential(mechanism, password.text())))
@@ -57,8 +57,8 @@ async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> boo
 
     let mut actions = Actions::default();
     let request = requests::AlterCredentials(edits);
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = server.cluster().ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    actions.run(server.cluster().notifiers());
     let Ok(response) = reply.await else { return false };
 
     match response.results.first() {

@@ -15,45 +15,31 @@ mod running;
 mod threads;
 mod two_replicas;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use highwater_features::server::{ProcessInfo, Server, ServerSetup};
 use highwater_kafka::api::cluster::{operations, warnings};
 use highwater_kafka::api::served_keys;
 use highwater_kafka::peer::tls::PeerTls;
-use highwater_kafka::peer::{PeerPort, ServingNode, connect_alone};
+use highwater_kafka::peer::{PeerPort, connect_alone};
 use highwater_kafka::server::delegated::{Delegate, Delegation};
 use highwater_kafka::server::handshake::Entrance;
 use highwater_kafka::server::listener;
 use highwater_node::{Formation, Node, NodeOptions};
 use highwater_services::base::actions::Actions;
-use highwater_services::base::admission::Admission;
-use highwater_services::base::broad_requests::BroadRequests;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::counters::Metrics;
 use highwater_services::base::directory_locks::lock_directories;
-use highwater_services::base::heavy_tasks::HeavyTasks;
-use highwater_services::base::meters::Meters;
-use highwater_services::base::named_locks::NamedLocks;
-use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::random;
 use highwater_services::base::workers::Workers;
-use highwater_services::bucket::Buckets;
+use highwater_services::cluster::{Cluster, OwnClients};
 use highwater_services::config::{Config, ReservedPort};
 use highwater_services::events;
-use highwater_services::feature_state::backups::Backups;
-use highwater_services::feature_state::deliveries::Deliveries;
-use highwater_services::feature_state::mirrors::Mirrors;
-use highwater_services::feature_state::schemas::Schemas;
-use highwater_services::queue::{QueueServices, Queues};
-use highwater_services::read::Reads;
-use highwater_services::read::remote::RemoteReads;
-use highwater_services::read::sessions::Sessions;
-use highwater_services::security::{
-    Audit, Authorizer, IdentityProvider, PasswordChecker, Resets, TokenCheckers, announce_changes,
-};
-use highwater_services::shell::{OwnClients, Shell};
+use highwater_services::resource_limits::ResourceLimits;
+use highwater_services::security::{Security, TokenCheckers, announce_changes};
+use highwater_services::telemetry::Telemetry;
 use highwater_services::tls::certificate::Certificates;
 use highwater_storage::disk::os::OsDisk;
 use highwater_web::http;
@@ -113,7 +99,7 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
     let budget = Budget::new(config.request_memory_bytes, config.max_idle);
     let (peers, unbound) = open_peer_port(&config, &kafka, reserved, peer_tls, &budget, &mut tasks).await?;
     let (stopping, stopped) = watch::channel(false);
-    let started = http::StartedShell::default();
+    let started = http::StartedServer::default();
     let http_port = http::Port::new(&config, Arc::clone(&budget), Arc::clone(&started), peers.clone(), stopped.clone());
     let http_certificate = config.tls.as_ref().and_then(|settings| certificates.get(settings));
     if let Some(socket) = registry_socket {
@@ -123,91 +109,47 @@ async fn start_node(config: Config, reserved: Option<ReservedPort>) -> Result<Ru
 
     let workers = Arc::new(Workers::current());
     let options = options::node_options(&config, &kafka, Arc::clone(&workers), &clocks);
-    let ServingNode { node, notifiers, clocks } =
-        open_node(options, clocks, peers.as_ref(), unbound, &budget, &mut tasks).await?;
+    let cluster = open_node(options, clocks, peers.as_ref(), unbound, &budget, &mut tasks).await?;
 
-    let metrics = Arc::new(Metrics::new(served_keys()));
-    let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let kafka_addresses: Vec<_> = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok()).collect();
     let bound = [&kafka_addresses[..], &[http_address, registry_address]].concat();
-    let buckets = Buckets::new(Arc::clone(&node), config.https_proxy.clone());
-    let remote_reads = RemoteReads::new(&node, Arc::clone(&buckets), &budget.pools);
-    let reads = Arc::new(Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), remote_reads, &budget.pools));
-    let heavy = Arc::new(HeavyTasks::new(&budget, "batch_threads"));
-    let queue_services = QueueServices {
-        node: Arc::clone(&node),
-        notifiers: Arc::clone(&notifiers),
-        clocks: clocks.clone(),
-        metrics: Arc::clone(&metrics),
-        reads: Arc::clone(&reads),
-        heavy: Arc::clone(&heavy),
-    };
-    let shell = Arc::new(Shell {
-        endpoints: endpoints::client(&config, authorities, &node, &bound),
-        mirrors: Mirrors::new(
-            endpoints::mirror_guard(&config, &node, &bound),
-            endpoints::iam_guard(&config, &node, &bound),
-        ),
-        deliveries: Deliveries::default(),
-        backups: Backups::default(),
-        own_clients: OnceLock::new(),
-        admission: Arc::new(Admission::new(Arc::clone(&node), Arc::clone(&notifiers), workers)),
-        reads,
-        buckets,
-        node,
-        notifiers,
-        clocks,
-        metrics,
-        load: Default::default(),
-        lag_history: Default::default(),
-        memory_breakdown: Default::default(),
-        http_port: http_address.port(),
-        is_unoptimized: cfg!(unoptimized),
-        heavy,
-        sessions: Arc::new(Sessions::new(config.fetch_sessions, first_session)),
-        queues: Arc::new(Queues::new(queue_services, &budget.pools)),
-        schemas: Schemas::new(&budget),
-        broad_requests: BroadRequests::new(&budget),
-        certificates,
-        authorizer: Authorizer::new(config.security.clone()),
-        meters: Meters::default(),
-        disk_locks: NamedLocks::default(),
-        audit: Arc::new(Audit::new(config.audit.clone())),
-        events: events::current().unwrap_or_default(),
-        resets: Resets::default(),
-        passwords: PasswordChecker::new(&budget.pools),
-        budget,
-        tokens,
-        provider: IdentityProvider::new(config.https_proxy.clone()),
-        own_logins: Default::default(),
+    let server = Arc::new(Server::new(ServerSetup {
+        process: ProcessInfo { http_port: http_address.port(), is_unoptimized: cfg!(unoptimized) },
+        security: Security::new(&config, certificates, tokens, &budget),
+        limits: ResourceLimits::new(&cluster, budget, workers),
+        telemetry: Telemetry::new(Metrics::new(served_keys()), events::current().unwrap_or_default()),
+        endpoints: endpoints::client(&config, authorities, cluster.node(), &bound),
+        mirror_guard: endpoints::mirror_guard(&config, cluster.node(), &bound),
+        iam_guard: endpoints::iam_guard(&config, cluster.node(), &bound),
+        cluster,
         config,
-    });
+    }));
 
-    let node_threads = NodeThreads::new(&shell, kafka_addresses);
-    let threads = start_threads(&node_threads, &shell).map_err(StartError::Thread)?;
-    let audit_thread = shell.audit.start(shell.config.node_id).map_err(StartError::Thread)?;
+    let node_threads = NodeThreads::new(&server, kafka_addresses);
+    let threads = start_threads(&node_threads, &server).map_err(StartError::Thread)?;
+    let audit_thread = server.security().audit().start(server.config().node_id).map_err(StartError::Thread)?;
 
-    wait_until_ready(&shell.node).await?;
-    let banner = Banner::new(&shell, kafka.advertised, http_address, registry_address);
-    copied_directory::skip_ids_if_copied(&shell).await;
-    create_first_state(&shell, &mut tasks).await;
-    start_background_tasks(&shell, &mut tasks);
+    wait_until_ready(server.node()).await?;
+    let banner = Banner::new(&server, kafka.advertised, http_address, registry_address);
+    copied_directory::skip_ids_if_copied(&server).await;
+    create_first_state(&server, &mut tasks).await;
+    start_background_tasks(&server, &mut tasks);
 
-    let delegate = Delegate { shell: Arc::clone(&shell), stopping: stopped.clone() };
+    let delegate = Delegate { server: Arc::clone(&server), stopping: stopped.clone() };
     let own_clients = own_clients(delegate.clone(), peers.clone());
-    shell.own_clients.get_or_init(|| Arc::downgrade(&own_clients));
-    accept_clients(&shell, kafka.sockets, &stopped, &mut tasks)?;
+    server.cluster().set_own_clients(&own_clients);
+    accept_clients(&server, kafka.sockets, &stopped, &mut tasks)?;
     tasks.push(tokio::spawn(highwater_kafka::dead_letters::run(delegate.clone(), peers.clone())));
     if let Some(port) = &peers {
         port.accept_tunnels(delegate);
     }
-    started.get_or_init(|| Arc::clone(&shell));
+    started.get_or_init(|| Arc::clone(&server));
 
     // Scripts connect as soon as they see this line, so all ports have to listen.
-    log_ready(&banner, &shell.node);
+    log_ready(&banner, server.node());
     Ok(Running {
         banner,
-        shell,
+        server,
         node_threads,
         threads,
         audit_thread,
@@ -269,7 +211,7 @@ async fn open_node(
     unbound: Option<String>,
     budget: &Budget,
     tasks: &mut Tasks,
-) -> Result<ServingNode, StartError> {
+) -> Result<Cluster, StartError> {
     two_replicas::warn(&options.static_config);
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
     if let Some(port) = peers
@@ -283,18 +225,18 @@ async fn open_node(
     let node = Node::open(Arc::new(OsDisk), options, clocks.read(), Box::new(random), &mut actions)?;
     budget.share_with(&node);
 
-    let serving = ServingNode { node, notifiers: Arc::new(Notifiers::default()), clocks };
+    let cluster = Cluster::new(node, clocks);
     match peers {
-        Some(port) => tasks.extend(port.connect(serving.clone(), unbound)),
-        None => tasks.push(connect_alone(serving.clone())),
+        Some(port) => tasks.extend(port.connect(cluster.clone(), unbound)),
+        None => tasks.push(connect_alone(cluster.clone())),
     }
-    actions.run(&serving.notifiers);
-    Ok(serving)
+    actions.run(cluster.notifiers());
+    Ok(cluster)
 }
 
-fn start_threads(node_threads: &NodeThreads, shell: &Shell) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
+fn start_threads(node_threads: &NodeThreads, server: &Server) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
     let mut threads = node_threads.start()?;
-    threads.push(shell.events.start(&shell.config.dir)?);
+    threads.push(server.telemetry().events().start(&server.config().dir)?);
     Ok(threads)
 }
 
@@ -332,42 +274,41 @@ async fn wait_until_ready(node: &Node) -> Result<(), StartError> {
 }
 
 /// Creates what the first client must find: the cluster's secret, and the configured users and topics.
-async fn create_first_state(shell: &Arc<Shell>, tasks: &mut Tasks) {
-    cluster_secret::create(shell).await;
-    tasks.push(tokio::spawn(cluster_secret::ensure(Arc::clone(shell))));
-    tasks.push(tokio::spawn(announce_changes(Arc::clone(&shell.node), Arc::clone(&shell.notifiers))));
-    tasks.push(first_users::create(shell).await);
-    first_topics::create(shell).await;
-    warnings::log_unenforced(shell);
+async fn create_first_state(server: &Arc<Server>, tasks: &mut Tasks) {
+    cluster_secret::create(server).await;
+    tasks.push(tokio::spawn(cluster_secret::ensure(Arc::clone(server))));
+    tasks.push(tokio::spawn(announce_changes(Arc::clone(server.node()), Arc::clone(server.cluster().notifiers()))));
+    tasks.push(first_users::create(server).await);
+    first_topics::create(server).await;
+    warnings::log_unenforced(server);
 }
 
-fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
-    let notifiers = Arc::clone(&shell.notifiers);
+fn start_background_tasks(server: &Arc<Server>, tasks: &mut Tasks) {
+    let notifiers = Arc::clone(server.cluster().notifiers());
     tasks.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
-    tasks.push(tokio::spawn(shell.certificates.clone().reload_when_changed()));
-    tasks.extend(shell.tokens.start(shell.config.https_proxy.clone()));
-    tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
-    tasks.extend(highwater_features::tasks(shell).map(tokio::spawn));
-    tasks.push(tokio::spawn(highwater_services::prefix_limits::watch(Arc::clone(shell))));
-    tasks.push(tokio::spawn(highwater_services::memory_users::log_shortages(Arc::clone(shell))));
-    tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
-    if shell.config.security.reports_only {
+    tasks.push(tokio::spawn(server.security().certificates().clone().reload_when_changed()));
+    tasks.extend(server.security().tokens().start(server.config().https_proxy.clone()));
+    tasks.push(tokio::spawn(Arc::clone(server.data().buckets()).watch()));
+    tasks.extend(server.tasks().map(tokio::spawn));
+    tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(server))));
+    if server.config().security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));
     }
 }
 
 fn accept_clients(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     sockets: Vec<TcpSocket>,
     stopped: &watch::Receiver<bool>,
     tasks: &mut Tasks,
 ) -> Result<(), StartError> {
     for (index, socket) in sockets.into_iter().enumerate() {
-        let settings = &shell.config.listeners[index];
-        let socket = listener::listen(socket).map_err(|source| ports::listen_error(&shell.config, settings, source))?;
-        let certificate = settings.tls.as_ref().and_then(|tls| shell.certificates.get(tls));
+        let settings = &server.config().listeners[index];
+        let socket =
+            listener::listen(socket).map_err(|source| ports::listen_error(server.config(), settings, source))?;
+        let certificate = settings.tls.as_ref().and_then(|tls| server.security().certificates().get(tls));
         let entrance = Arc::new(Entrance::new(certificate, settings.login.clone()));
-        tasks.push(tokio::spawn(listener::accept(socket, index, entrance, Arc::clone(shell), stopped.clone())));
+        tasks.push(tokio::spawn(listener::accept(socket, index, entrance, Arc::clone(server), stopped.clone())));
     }
     Ok(())
 }

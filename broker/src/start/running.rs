@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use highwater_features::server::Server;
 use highwater_kafka::server::limits::STOP_GRACE;
 use highwater_node::Fatal;
 use highwater_services::base::actions::Actions;
-use highwater_services::shell::{OwnClients, Shell};
+use highwater_services::cluster::OwnClients;
 use highwater_storage::disk::os::DirectoryLock;
 use tokio::sync::watch;
 
@@ -19,7 +20,7 @@ use super::threads::NodeThreads;
 /// A running node.
 pub struct Running {
     pub(super) banner: Banner,
-    pub(super) shell: Arc<Shell>,
+    pub(super) server: Arc<Server>,
     pub(super) node_threads: NodeThreads,
     /// Those of the node and of events.
     pub(super) threads: Vec<std::thread::JoinHandle<()>>,
@@ -38,7 +39,7 @@ impl Running {
 
     /// Completes when the cluster has removed this node. It has to stop then, because it would give clients stale answers.
     pub async fn removed(&self) {
-        while !self.shell.node.is_removed() {
+        while !self.server.node().is_removed() {
             tokio::time::sleep(REMOVAL_CHECK).await;
         }
         tracing::info!(
@@ -55,7 +56,9 @@ impl Running {
 
         self.stopping.send_replace(true);
         let deadline = tokio::time::Instant::now() + STOP_GRACE;
-        while self.shell.metrics.connections.load(Ordering::Relaxed) > 0 && tokio::time::Instant::now() < deadline {
+        while self.server.telemetry().metrics().connections.load(Ordering::Relaxed) > 0
+            && tokio::time::Instant::now() < deadline
+        {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
         for task in &self.tasks {
@@ -63,8 +66,8 @@ impl Running {
         }
 
         self.node_threads.stop();
-        self.shell.audit.stop();
-        self.shell.events.stop();
+        self.server.security().audit().stop();
+        self.server.telemetry().events().stop();
         for thread in self.threads {
             if thread.join().is_err() {
                 tracing::error!("a thread panicked while the node was stopping");
@@ -72,15 +75,15 @@ impl Running {
         }
 
         let mut actions = Actions::default();
-        let stopped = self.shell.node.stop(&mut actions);
+        let stopped = self.server.node().stop(&mut actions);
         wait_for_audit(&self.audit_thread).await;
         if let Err(error) = stopped {
-            self.shell.events.write_last();
+            self.server.telemetry().events().write_last();
             return Err(error);
         }
-        actions.run(&self.shell.notifiers);
+        actions.run(self.server.cluster().notifiers());
         tracing::info!(node_id, "node stopped");
-        self.shell.events.write_last();
+        self.server.telemetry().events().write_last();
         Ok(())
     }
 
@@ -91,16 +94,16 @@ impl Running {
         let mut deadline = started + STOP_GRACE;
         let mut actions = Actions::default();
         let mut has_led = false;
-        while self.shell.node.transfer_all_leaderships(&mut actions) && tokio::time::Instant::now() < deadline {
+        while self.server.node().transfer_all_leaderships(&mut actions) && tokio::time::Instant::now() < deadline {
             has_led = true;
             // The time for the transfers begins once all that was acknowledged is committed.
-            if started.elapsed() < COMMIT_GRACE && self.shell.node.has_records_at_risk() {
+            if started.elapsed() < COMMIT_GRACE && self.server.node().has_records_at_risk() {
                 deadline = tokio::time::Instant::now() + STOP_GRACE;
             }
-            actions.run(&self.shell.notifiers);
+            actions.run(self.server.cluster().notifiers());
             tokio::time::sleep(READY_CHECK).await;
         }
-        actions.run(&self.shell.notifiers);
+        actions.run(self.server.cluster().notifiers());
         if has_led {
             tokio::time::sleep(REDIRECT_TIME).await;
         }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
+use highwater_features::server::Server;
 use highwater_kafka::server::disconnect::ClosedPorts;
 use highwater_node::tiering::Tiering;
 use highwater_node::{Fatal, FlushReport, FlushedReplicas, Node, Urgency};
@@ -25,7 +26,6 @@ use highwater_services::events;
 use highwater_services::events::output::STDERR;
 use highwater_services::read::remote::RemoteReads;
 use highwater_services::read::sessions::Sessions;
-use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
 use highwater_storage::error::StorageError;
 use highwater_storage::limits::OPERATION_BYTES;
@@ -109,21 +109,21 @@ pub(crate) struct NodeThreads {
 }
 
 impl NodeThreads {
-    pub(crate) fn new(shell: &Shell, kafka_addresses: Vec<SocketAddr>) -> Self {
+    pub(crate) fn new(server: &Server, kafka_addresses: Vec<SocketAddr>) -> Self {
         Self {
-            node: Arc::clone(&shell.node),
-            notifiers: Arc::clone(&shell.notifiers),
-            clocks: shell.clocks.clone(),
-            metrics: Arc::clone(&shell.metrics),
-            admission: Arc::clone(&shell.admission),
-            buckets: Arc::clone(&shell.buckets),
-            remote_reads: Arc::clone(&shell.reads.remote),
-            budget: Arc::clone(&shell.budget),
-            fetch_sessions: Arc::clone(&shell.sessions),
+            node: Arc::clone(server.node()),
+            notifiers: Arc::clone(server.cluster().notifiers()),
+            clocks: server.cluster().clocks().clone(),
+            metrics: Arc::clone(server.telemetry().metrics()),
+            admission: Arc::clone(server.limits().admission()),
+            buckets: Arc::clone(server.data().buckets()),
+            remote_reads: Arc::clone(&server.data().reads().remote),
+            budget: Arc::clone(server.limits().budget()),
+            fetch_sessions: Arc::clone(server.data().sessions()),
             stopping: Arc::default(),
             missed_ticks: Arc::default(),
-            retention_check: shell.config.retention_check,
-            linger: shell.config.linger,
+            retention_check: server.config().retention_check,
+            linger: server.config().linger,
             kafka_addresses,
         }
     }

@@ -131,7 +131,7 @@ impl Restore {
         let Some(name) = Contents::list(&*self.bucket, folder).await?.manifests.pop_last() else { return Ok(None) };
         let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { return Ok(None) };
 
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let is_own = child == image.cluster_id;
         let restored = Folder { cluster_id: child, ..folder };
         let has_more = match RestorePlan::load_if_any(&*self.bucket, restored).await? {

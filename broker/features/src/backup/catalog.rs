@@ -132,10 +132,10 @@ impl Restore {
 
         let state = match &backup {
             _ if successor.is_some() => ClusterState::TakenOver,
-            _ if cluster_id == self.shell.image().cluster_id => ClusterState::Own,
+            _ if cluster_id == self.backups.cluster.image().cluster_id => ClusterState::Own,
             None => ClusterState::NoBackup,
             Some(backup) if backup.state.is_restoring => ClusterState::HalfRestored,
-            Some(backup) if backup.is_recent(self.shell.clock().earliest().0) => ClusterState::Recent,
+            Some(backup) if backup.is_recent(self.backups.cluster.clock().earliest().0) => ClusterState::Recent,
             Some(_) => ClusterState::Stopped,
         };
         let topics = backup.as_ref().map_or(0, |backup| backup.state.topics.len());
@@ -153,7 +153,7 @@ impl Restore {
     }
 
     async fn list_deleted(&self, report: &mut Report) -> Result<(), BucketError> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mut deleted: Vec<_> =
             image.bucket.deleted.values().filter(|topic| !topic.name.is_empty()).cloned().collect();
         deleted.sort_by_key(|topic| std::cmp::Reverse(topic.deleted_at));
@@ -213,7 +213,7 @@ impl Restore {
 
     /// Returns the topics of this cluster, deleted ones too.
     pub(super) fn own_topics(&self) -> Vec<TopicCandidate> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let topics = image.topics().filter(|topic| !is_internal(&topic.name));
         let live = topics.map(|topic| TopicCandidate::live(SavedTopic::of(&image, topic)));
         live.chain(image.bucket.deleted.values().map(|topic| TopicCandidate::deleted(topic))).collect()
@@ -258,7 +258,7 @@ impl Restore {
 
     /// Returns the earliest time of which all backups are left, if there is one. A cluster that has taken over goes on deleting them.
     fn earliest_ms(&self, index: &Index, newest: &StateObject, successor: Option<Uuid>) -> Option<i64> {
-        let swept_at = if successor.is_some() { self.shell.clock().wall.0 } else { newest.saved_at };
+        let swept_at = if successor.is_some() { self.backups.cluster.clock().wall.0 } else { newest.saved_at };
         let earliest_ms = index.earliest_ms(newest, swept_at);
         (earliest_ms <= next_second(newest.saved_at) || successor.is_none()).then_some(earliest_ms)
     }

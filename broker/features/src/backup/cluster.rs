@@ -36,7 +36,7 @@ impl Restore {
     /// Begins or continues the restore of a cluster. When this returns, only the partitions are still at work.
     pub async fn cluster(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let earlier = image.restore.source();
         match image.restore.phase() {
             Phase::None => self.begin(source, session).await,
@@ -49,8 +49,8 @@ impl Restore {
     /// Gives up a restore that cannot be finished.
     pub async fn cancel(&self) -> Result<Report, Rejection> {
         // It does not wait for its turn, which a restore that hangs would have.
-        ask_controller(&self.shell, requests::no_change()).await?;
-        let image = self.shell.image();
+        ask_controller(&self.backups.cluster, requests::no_change()).await?;
+        let image = self.backups.cluster.image();
         if !image.is_restoring() {
             return Err(invalid(
                 "no restore of a cluster is under way. To give up that of a topic, delete the topic".to_owned(),
@@ -66,7 +66,7 @@ impl Restore {
             ),
         );
         if !self.is_dry_run {
-            make_step(&self.shell, Step::cancel(image.restore.run)).await?;
+            make_step(&self.backups, Step::cancel(image.restore.run)).await?;
         }
         Ok(report)
     }
@@ -74,7 +74,7 @@ impl Restore {
     async fn begin(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
         let run = random();
         let mut report = Report::default();
-        if source == self.shell.image().cluster_id {
+        if source == self.backups.cluster.image().cluster_id {
             let advice = "restore it into a new cluster, or add --topic OLD --as NEW for one topic";
             return Err(invalid(format!("{source} is this cluster itself: {advice}")));
         }
@@ -138,7 +138,7 @@ impl Restore {
         self.close_replaced_topics(&backup.state).await;
         // Clients may have written since the first look.
         let first = self.first_step(run, source, &backup.state).await?;
-        make_step(&self.shell, first).await?;
+        make_step(&self.backups, first).await?;
         tracing::info!(%source, "began to restore a cluster");
         self.carry_out(script).await
     }
@@ -170,17 +170,17 @@ impl Restore {
         // tells a consumer that it has none. Queues need their topics, and no coordinator loads one whose topic it lacks.
         let mut taken = self.set_groups(consumers, Occasion::Cluster).await?;
         for step in steps {
-            make_step(&self.shell, step).await?;
+            make_step(&self.backups, step).await?;
         }
         taken.extend(self.set_groups(shares, Occasion::Cluster).await?);
         let message =
             "These groups did not get their offsets, because this cluster has a group of another type with that id";
         report.warn_until_dismissed("groups_taken", message, taken);
         if !report.findings.is_empty() {
-            make_step(&self.shell, Step::keep_findings(report.findings.clone())).await?;
+            make_step(&self.backups, Step::keep_findings(report.findings.clone())).await?;
         }
         if let Some(last) = last {
-            make_step(&self.shell, last).await?;
+            make_step(&self.backups, last).await?;
         }
 
         tracing::info!("restored the state and the groups of a cluster; its partitions are fetching their records");
@@ -222,7 +222,7 @@ impl Restore {
         report: &mut Report,
     ) -> Result<Option<Uuid>, Rejection> {
         let Some(newer) = self.successor(source).await.map_err(bucket_failed)? else {
-            if newest.is_recent(self.shell.clock().earliest().0) {
+            if newest.is_recent(self.backups.cluster.clock().earliest().0) {
                 let message =
                     "The backup is recent, so its cluster may still be running. The restore does not disturb it";
                 report.warn("running", message);
@@ -245,7 +245,7 @@ impl Restore {
 
     /// Checks that this cluster has no records and no schemas.
     async fn first_step(&self, run: u64, source: Uuid, state: &SavedState) -> Result<Step, Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mut contents: Vec<String> = self.topics_with_records(&image).await?.into_iter().collect();
         if contents.len() > NAMED_TOPICS {
             let more = contents.split_off(NAMED_TOPICS).len();
@@ -277,12 +277,12 @@ impl Restore {
 
     /// Keeps records from reaching an empty topic between the last look at it and its deletion.
     async fn close_replaced_topics(&self, state: &SavedState) {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mut partitions = Vec::new();
         for topic in state.topics.iter().filter_map(|topic| image.topic(&topic.name)) {
             partitions.extend(partitions_of(topic));
         }
-        Task::new(TaskKind::Close).run(&self.shell, partitions).await;
+        Task::new(TaskKind::Close).run(&self.backups.cluster, partitions).await;
     }
 
     async fn topics_with_records(&self, image: &Image) -> Result<BTreeSet<String>, Rejection> {
@@ -299,15 +299,15 @@ impl Restore {
         let unknown = |why| {
             Rejection::new(ErrorCode::LeaderNotAvailable, format!("cannot tell whether this cluster is empty: {why}"))
         };
-        let client = self.shell.own_client().await.map_err(unknown)?;
+        let client = self.backups.cluster.own_client().await.map_err(unknown)?;
         let ends = client.admin().list_offsets(&lookups).await.map_err(|error| unknown(error.to_string()))?;
         Ok(ends.into_iter().filter(|end| end.offset > 0).map(|end| format!("records in {}", end.topic)).collect())
     }
 
     /// Makes all steps on a copy of the image, so that nothing is changed unless all can be.
     async fn rehearse(&self, first: Step, run: u64, mut state: SavedState) -> Result<(Image, Vec<String>), Rejection> {
-        let image = self.shell.image();
-        let fixed = Arc::clone(self.shell.node.static_config());
+        let image = self.backups.cluster.image();
+        let fixed = Arc::clone(self.backups.cluster.node().static_config());
         compute(move || {
             for topic in &mut state.topics {
                 topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
@@ -326,7 +326,7 @@ impl Restore {
         session: &Session,
         report: &mut Report,
     ) {
-        let before = self.shell.image();
+        let before = self.backups.cluster.image();
         let replaced = state.topics.iter().filter(|topic| before.topic(&topic.name).is_some());
         let message = "These topics of this cluster have no records, and are replaced by those of the backup";
         report.warn_about("replaced_topics", message, replaced.map(|topic| topic.name.clone()));
@@ -339,7 +339,8 @@ impl Restore {
         );
         super::left_out::of_cluster(state, after, report);
 
-        let access = self.shell.authorizer.decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER);
+        let access =
+            self.backups.security.authorizer().decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER);
         if access != Access::Allowed {
             let principal = &session.principal;
             let message = format!(

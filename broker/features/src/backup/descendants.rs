@@ -21,7 +21,7 @@ impl Restore {
         let family = [&[source], origins].concat();
         let mut partitions = Vec::new();
         for cluster_id in self.cluster_ids().await? {
-            if family.contains(&cluster_id) || cluster_id == self.shell.image().cluster_id {
+            if family.contains(&cluster_id) || cluster_id == self.backups.cluster.image().cluster_id {
                 continue;
             }
             // A backup that cannot be read is no better choice.

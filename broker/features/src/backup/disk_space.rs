@@ -21,7 +21,7 @@ impl Restore {
                 total += bytes * partition.replicas.len() as u64;
             }
         }
-        check_growth(&self.shell, &[(topic, total)]).await
+        check_growth(&self.backups.cluster, &[(topic, total)]).await
     }
 
     /// `after` has the topics where they will be.
@@ -34,7 +34,7 @@ impl Restore {
         }
 
         let questions: Vec<_> =
-            needed.keys().map(|node_id| tasks::ask(&self.shell, *node_id, TaskRequest::default())).collect();
+            needed.keys().map(|node_id| tasks::ask(&self.backups.cluster, *node_id, TaskRequest::default())).collect();
         let answers = join_all(questions).await;
         let mut short = Vec::new();
         for ((node_id, bytes), answer) in needed.into_iter().zip(answers) {

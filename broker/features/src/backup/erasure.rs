@@ -33,7 +33,7 @@ impl Restore {
     pub async fn erase(&self, (name, id): (&str, Uuid), before_ms: i64) -> Result<Report, Rejection> {
         let lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let candidate = choose(self.own_topics(), image.cluster_id, name, id, "the id")?;
         let topic_id = candidate.topic.uuid();
 
@@ -43,7 +43,7 @@ impl Restore {
         let _lock = self.lock_restores().await?;
 
         let mut erasure = Erasure::default();
-        for cluster_id in owned_clusters(&self.shell) {
+        for cluster_id in owned_clusters(&self.backups) {
             for folder in Folder::of_topic(&*self.bucket, cluster_id, topic_id).await.map_err(bucket_failed)? {
                 self.erase_in(folder, before_ms, &mut erasure).await.map_err(bucket_failed)?;
             }
@@ -60,7 +60,7 @@ impl Restore {
                 "{} backups of its partitions are from before {}, and are deleted. Records that no other backup has leave the \
                  bucket after remote.delete.delay.ms, or up to half of that later",
                 erasure.deleted,
-                time(before_ms.min(self.shell.clock().wall.0))
+                time(before_ms.min(self.backups.cluster.clock().wall.0))
             ),
         );
         let histories = erasure.ended.iter().filter_map(|marker| match marker.holder {
@@ -81,28 +81,28 @@ impl Restore {
 
     /// Has the leaders write backups without the records that their logs have lost. Names the partitions where that fails.
     async fn renew_newest(&self, topic_id: Uuid) -> Vec<String> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let Some(topic) = image.topic_by_id(topic_id) else { return Vec::new() };
         if self.is_dry_run || !self.is_renewed(&topic.name) {
             return Vec::new();
         }
 
         let mut unfinished = Vec::new();
-        for (id, report) in Task::new(TaskKind::Renew).run(&self.shell, partitions_of(topic)).await {
+        for (id, report) in Task::new(TaskKind::Renew).run(&self.backups.cluster, partitions_of(topic)).await {
             unfinished.extend(report.obstacle.map(|why| format!("{}: {why}", name_of(&image, id))));
         }
         unfinished
     }
 
     fn is_renewed(&self, topic: &str) -> bool {
-        let image = self.shell.image();
-        let has_backups = self.shell.node.remote_config().backup_ms.is_some();
-        has_backups && !is_copy_disabled(&self.shell, &image, topic)
+        let image = self.backups.cluster.image();
+        let has_backups = self.backups.cluster.node().remote_config().backup_ms.is_some();
+        has_backups && !is_copy_disabled(&self.backups, &image, topic)
     }
 
     /// Names the folders with this topic in which this cluster may delete no objects.
     async fn copies_of_others(&self, topic_id: Uuid) -> Result<Vec<String>, BucketError> {
-        let owned = owned_clusters(&self.shell);
+        let owned = owned_clusters(&self.backups);
         let mut copies = Vec::new();
         let cluster_ids = self.cluster_ids().await.unwrap_or_else(|error| {
             copies.push(format!("any of other clusters, which cannot be listed: {error}"));
@@ -166,7 +166,8 @@ impl Restore {
         if keys.len() < contents.manifests.len() {
             erasure.exceptions.extend(self.cut_object(contents).await?);
         }
-        if keys.len() == contents.manifests.len() && self.shell.image().topic_by_id(folder.topic_id).is_none() {
+        if keys.len() == contents.manifests.len() && self.backups.cluster.image().topic_by_id(folder.topic_id).is_none()
+        {
             // A deleted topic could also come back by the plan from which it was restored.
             keys.push(folder.plan_key());
             keys.extend((folder.partition == 0).then(|| last_backup_key(folder.cluster_id, folder.topic_id)));
@@ -187,7 +188,7 @@ impl Restore {
     /// Says why a manifest has to stay, if it has to.
     async fn exception(&self, contents: &Contents, name: BackupName) -> Result<Option<String>, BucketError> {
         let folder = contents.folder;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         if folder.cluster_id == image.cluster_id
             && contents.manifests.last() == Some(&name)
             && let Some(topic) = image.topic_by_id(folder.topic_id)

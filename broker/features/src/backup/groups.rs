@@ -12,10 +12,9 @@ use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_CHECK;
+use highwater_services::cluster::Cluster;
 use highwater_services::security::OwnChanges;
-use highwater_services::shell::Shell;
 use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
@@ -35,19 +34,19 @@ pub(super) enum Occasion {
 }
 
 /// Returns the groups of each coordinator, or nothing for one that does not answer. With `topic_ids`, they have only these topics.
-pub(crate) async fn gather(shell: &Shell, image: &Image, topic_ids: &[Uuid]) -> Vec<Option<Vec<SavedGroup>>> {
+pub(crate) async fn gather(cluster: &Cluster, image: &Image, topic_ids: &[Uuid]) -> Vec<Option<Vec<SavedGroup>>> {
     let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
     let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
     stream::iter(partitions)
-        .map(|partition| groups_of(shell, partition, topic_ids))
+        .map(|partition| groups_of(cluster, partition, topic_ids))
         .buffered(COORDINATOR_REQUESTS)
         .collect()
         .await
 }
 
-async fn groups_of(shell: &Shell, partition: i32, topic_ids: &[Uuid]) -> Option<Vec<SavedGroup>> {
+async fn groups_of(cluster: &Cluster, partition: i32, topic_ids: &[Uuid]) -> Option<Vec<SavedGroup>> {
     let topic_ids = topic_ids.iter().map(|id| id.as_bytes().to_vec()).collect();
-    let response = ask(shell, GroupsRequest { partition, topic_ids, ..GroupsRequest::default() }).await?;
+    let response = ask(cluster, GroupsRequest { partition, topic_ids, ..GroupsRequest::default() }).await?;
     Some(response.groups)
 }
 
@@ -68,14 +67,14 @@ impl Restore {
             detail: "set the offsets".to_owned(),
         };
         let audited = OwnChanges::new(
-            &self.shell.audit,
+            self.backups.security.audit(),
             super::AUDIT_CLIENT,
             ApiKey::RestoreBackup,
             groups.iter().map(summary).collect(),
         );
 
         let mut requests = Vec::new();
-        for (partition, batch) in batches(&self.shell, groups).await? {
+        for (partition, batch) in batches(&self.backups.cluster, groups).await? {
             requests.push(match occasion {
                 Occasion::Cluster => GroupsRequest { partition, restored: batch, ..GroupsRequest::default() },
                 Occasion::DeletedTopic => GroupsRequest { partition, resumed: batch, ..GroupsRequest::default() },
@@ -98,7 +97,7 @@ impl Restore {
     async fn insist(&self, request: GroupsRequest) -> Result<GroupsResponse, Rejection> {
         let deadline = Instant::now() + RESTORE_RETRY_TIME;
         while Instant::now() < deadline {
-            match ask(&self.shell, request.clone()).await {
+            match ask(&self.backups.cluster, request.clone()).await {
                 Some(response) => return Ok(response),
                 None => sleep(CONTROLLER_CHECK).await,
             }
@@ -109,10 +108,10 @@ impl Restore {
 
 /// Returns the groups in batches for one request, each with the partition of its coordinator. Creates those if they do not exist.
 pub(crate) async fn batches(
-    shell: &Arc<Shell>,
+    cluster: &Cluster,
     groups: Vec<SavedGroup>,
 ) -> Result<Vec<(i32, Vec<SavedGroup>)>, Rejection> {
-    let image = with_offsets_topic(shell).await?;
+    let image = with_offsets_topic(cluster).await?;
     let topic = image.topic(OFFSETS_TOPIC).ok_or_else(|| silent("the controller"))?;
     let mut by_partition: BTreeMap<i32, Vec<SavedGroup>> = BTreeMap::new();
     for group in groups {
@@ -128,22 +127,20 @@ pub(crate) async fn batches(
     Ok(batches)
 }
 
-pub(crate) async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsResponse> {
-    let mut actions = Actions::default();
-    let response = shell.node.ask_about_groups(request, shell.clock(), &mut actions);
-    actions.run(&shell.notifiers);
+pub(crate) async fn ask(cluster: &Cluster, request: GroupsRequest) -> Option<GroupsResponse> {
+    let response = cluster.act(|actions| cluster.node().ask_about_groups(request, cluster.clock(), actions));
     timeout(COORDINATOR_WAIT, response).await.ok()?
 }
 
-pub(super) async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection> {
-    if shell.image().topic(OFFSETS_TOPIC).is_some() {
-        return Ok(shell.image());
+pub(super) async fn with_offsets_topic(cluster: &Cluster) -> Result<Arc<Image>, Rejection> {
+    if cluster.image().topic(OFFSETS_TOPIC).is_some() {
+        return Ok(cluster.image());
     }
-    let id = shell.node.random_id();
-    let fixed = Arc::clone(shell.node.static_config());
-    let response = ask_controller(shell, requests::CreateOffsetsTopic { id, fixed }).await?;
-    shell.notifiers.reconciler.notify();
-    let image = shell.image();
+    let id = cluster.node().random_id();
+    let fixed = Arc::clone(cluster.node().static_config());
+    let response = ask_controller(cluster, requests::CreateOffsetsTopic { id, fixed }).await?;
+    cluster.notifiers().reconciler.notify();
+    let image = cluster.image();
     if image.topic(OFFSETS_TOPIC).is_none() {
         let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
         let message = format!("cannot create {OFFSETS_TOPIC}: {why}");

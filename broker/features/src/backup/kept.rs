@@ -11,13 +11,13 @@ use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Folder, Holder, Leftovers, Marker, Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::{BackedUpCluster, KeptHistory};
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use super::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
 use super::objects::Index;
 use super::report::Report;
+use super::service::Backups;
 use super::{Rejection, Restore, ask_controller, bucket_failed, change_cluster, invalid};
 
 /// How many topics a warning names.
@@ -25,17 +25,17 @@ const EXAMPLES: usize = 3;
 const STATE: &str = "settings, permissions or schemas";
 
 /// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
-pub async fn warnings(shell: &Shell) -> Vec<String> {
-    let is_in_charge =
-        shell.node.controller().serving().is_some() && shell.node.bucket_status().ownership == Ownership::Ours;
+pub async fn warnings(backups: &Backups) -> Vec<String> {
+    let is_in_charge = backups.cluster.node().controller().serving().is_some()
+        && backups.cluster.node().bucket_status().ownership == Ownership::Ours;
     if !is_in_charge {
         return Vec::new();
     }
-    let Some(bucket) = shell.buckets.current() else { return Vec::new() };
+    let Some(bucket) = backups.buckets.current() else { return Vec::new() };
 
-    let mut kept = shell.backups.kept.lock().await;
+    let mut kept = backups.kept.lock().await;
     if kept.asked_at.is_none_or(|at| at.elapsed() >= KEPT_BACKUPS_PAUSE) {
-        if let Ok(Ok(warnings)) = timeout(KEPT_BACKUPS_WAIT, read_warnings(shell, &*bucket)).await {
+        if let Ok(Ok(warnings)) = timeout(KEPT_BACKUPS_WAIT, read_warnings(backups, &*bucket)).await {
             kept.warnings = warnings;
         }
         kept.asked_at = Some(Instant::now());
@@ -43,10 +43,10 @@ pub async fn warnings(shell: &Shell) -> Vec<String> {
     kept.warnings.clone()
 }
 
-async fn read_warnings(shell: &Shell, bucket: &dyn Bucket) -> Result<Vec<String>, BucketError> {
-    let image = shell.image();
+async fn read_warnings(backups: &Backups, bucket: &dyn Bucket) -> Result<Vec<String>, BucketError> {
+    let image = backups.cluster.image();
     let mut warnings = Vec::new();
-    for cluster_id in owned_clusters(shell) {
+    for cluster_id in owned_clusters(backups) {
         for (holder, markers) in holders(bucket, cluster_id).await? {
             match holder {
                 Holder::History(number) => {
@@ -61,7 +61,7 @@ warnings.push(history_warning(cluster_id, number, &names, &markers));
             }
         }
     }
-    for origin in shell.node.bucket_status().foreign_origins {
+    for origin in backups.cluster.node().bucket_status().foreign_origins {
         if origin == image.restore.source() {
             warnings.extend(origin_warning(bucket, origin, image.cluster_id).await?);
         }
@@ -116,9 +116,9 @@ fn history_warning(cluster_id: Uuid, number: u32, topics: &[String], markers: &[
 }
 
 /// Returns this cluster, and those that it has taken over.
-pub(super) fn owned_clusters(shell: &Shell) -> Vec<Uuid> {
-    let image = shell.image();
-    let foreign = shell.node.bucket_status().foreign_origins;
+pub(super) fn owned_clusters(backups: &Backups) -> Vec<Uuid> {
+    let image = backups.cluster.image();
+    let foreign = backups.cluster.node().bucket_status().foreign_origins;
     let origins = image.bucket.origins.iter().copied().filter(|origin| !foreign.contains(origin));
     [image.cluster_id].into_iter().chain(origins).collect()
 }
@@ -150,7 +150,7 @@ impl Restore {
 
     /// A name or a time that cannot be read is left out.
     async fn describe_history(&self, number: u32, markers: Vec<Marker>) -> KeptHistory {
-        let topics = topic_names(&self.shell.image(), &*self.bucket, number, &markers).await;
+        let topics = topic_names(&self.backups.cluster.image(), &*self.bucket, number, &markers).await;
         let times = stream::iter(markers).map(|marker| marker.time_ms(&*self.bucket)).buffered(RESTORE_REQUESTS);
         let times: Vec<_> = times.collect().await;
         let last = times.into_iter().flatten().filter(|time| *time > 0).max();
@@ -188,9 +188,9 @@ impl Restore {
     pub async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
         self.wait_for_own_folder().await?;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
-        if !owned_clusters(&self.shell).contains(&cluster_id) {
+        if !owned_clusters(&self.backups).contains(&cluster_id) {
             return Err(invalid(format!(
                 "this cluster does not own the folder of {cluster_id}: run this on the one that does"
             )));
@@ -209,7 +209,7 @@ impl Restore {
         for marker in &markers {
             if !marker.topic_id.is_nil() && !image.knows_topic(marker.topic_id) {
                 let edit = BucketEdit::Abandon(marker.topic_id.as_bytes().to_vec());
-                change_cluster(&self.shell, requests::EditBucket(edit)).await?;
+                change_cluster(&self.backups, requests::EditBucket(edit)).await?;
             }
         }
         self.delete_markers(&markers).await?;
@@ -223,7 +223,7 @@ impl Restore {
     async fn delete_surplus_partitions(&self, marker: &Marker) -> Result<(), BucketError> {
         let bucket = &*self.bucket;
         let is_surplus = |folder: Folder| {
-            let image = self.shell.image();
+            let image = self.backups.cluster.image();
             image.topic_by_id(folder.topic_id).is_some() && image.partition(folder.topic_id, folder.partition).is_none()
         };
         for folder in Folder::of_topic(bucket, marker.cluster_id, marker.topic_id).await? {
@@ -232,7 +232,7 @@ impl Restore {
             }
 
             let mut folders = Vec::new();
-            for cluster_id in owned_clusters(&self.shell) {
+            for cluster_id in owned_clusters(&self.backups) {
                 if Marker::is_whole_folder_pinned(bucket, cluster_id).await? {
                     return Ok(());
                 }
@@ -240,7 +240,7 @@ impl Restore {
             }
             let leftovers = Leftovers::list(bucket, &folders).await?;
             // The topic may have got this partition during the listing.
-            if ask_controller(&self.shell, requests::no_change()).await.is_ok() && is_surplus(folder) {
+            if ask_controller(&self.backups.cluster, requests::no_change()).await.is_ok() && is_surplus(folder) {
                 leftovers.delete(bucket).await?;
             }
         }
@@ -273,7 +273,7 @@ impl Restore {
     /// Returns the markers of a restored cluster in the folders that this one owns.
     pub(super) async fn pins_of(&self, restored: Uuid) -> Result<Vec<Marker>, Rejection> {
         let mut markers = Vec::new();
-        for cluster_id in owned_clusters(&self.shell) {
+        for cluster_id in owned_clusters(&self.backups) {
             markers.extend(self.markers_of(cluster_id, Holder::Cluster(restored)).await?);
         }
         Ok(markers)
@@ -289,7 +289,7 @@ impl Restore {
         if !markers.is_empty() {
             self.bucket.delete(markers.iter().map(Marker::key).collect()).await.map_err(bucket_failed)?;
         }
-        self.shell.backups.kept.lock().await.asked_at = None;
+        self.backups.kept.lock().await.asked_at = None;
         Ok(())
     }
 }

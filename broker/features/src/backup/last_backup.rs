@@ -12,12 +12,12 @@ use highwater_core::controller::requests;
 use highwater_core::group::SavedGroup;
 use highwater_node::peer::backups::{TaskKind, TaskReport};
 use highwater_node::tiering::{Folder, Ownership};
-use highwater_services::shell::Shell;
 use prost::Message;
 use tokio::time::{Instant, timeout, timeout_at};
 use uuid::Uuid;
 
 use super::limits::{LAST_BACKUP_PATIENCE, LAST_BACKUP_TIME, REOPEN_TIME, RESTORE_REQUESTS};
+use super::service::Backups;
 use super::tasks::{Reports, Task, partitions_of};
 use super::times::{Reaches, SavedReach};
 use super::{ask_controller, groups, is_copy_disabled, objects};
@@ -43,29 +43,29 @@ pub(super) fn last_backup_key(cluster_id: Uuid, topic_id: Uuid) -> String {
 }
 
 /// Whether the deletion of a topic begins with a backup.
-pub fn gets_last_backup(shell: &Shell, topic: &str) -> bool {
-    let image = shell.image();
-    shell.node.remote_config().backup_ms.is_some()
+pub fn gets_last_backup(backups: &Backups, topic: &str) -> bool {
+    let image = backups.cluster.image();
+    backups.cluster.node().remote_config().backup_ms.is_some()
         && image.is_deletable(topic)
-        && !is_copy_disabled(shell, &image, topic)
+        && !is_copy_disabled(backups, &image, topic)
 }
 
 /// Closes topics and backs them up, in at most `within`. Returns those whose backups are incomplete, each with the
 /// reason. These take records again.
-pub async fn back_up_last(shell: &Arc<Shell>, topic_ids: BTreeSet<Uuid>, within: Duration) -> BTreeMap<Uuid, String> {
+pub async fn back_up_last(backups: &Backups, topic_ids: BTreeSet<Uuid>, within: Duration) -> BTreeMap<Uuid, String> {
     let task = Task { patience: LAST_BACKUP_PATIENCE, ..Task::new(TaskKind::BackUpLast) };
-    let failures = back_up(shell, task, &topic_ids, within.min(LAST_BACKUP_TIME)).await;
+    let failures = back_up(backups, task, &topic_ids, within.min(LAST_BACKUP_TIME)).await;
 
     // A leader that this does not reach reopens a little later by itself.
     let reopening = Task { kind: TaskKind::Reopen, patience: Duration::ZERO, ..task };
-    let partitions = partitions_by_id(shell, failures.keys().copied());
-    drop(timeout(REOPEN_TIME, reopening.run(shell, partitions)).await);
+    let partitions = partitions_by_id(backups, failures.keys().copied());
+    drop(timeout(REOPEN_TIME, reopening.run(&backups.cluster, partitions)).await);
     failures
 }
 
 /// Returns the topics whose backups are incomplete, each with the reason.
 async fn back_up(
-    shell: &Arc<Shell>,
+    backups: &Backups,
     task: Task,
     topic_ids: &BTreeSet<Uuid>,
     within: Duration,
@@ -73,20 +73,20 @@ async fn back_up(
     let deadline = Instant::now() + within;
     let all_failed = |why: &str| topic_ids.iter().map(|id| (*id, why.to_owned())).collect();
     // A deletion that cannot happen must not keep producers waiting.
-    if !matches!(timeout_at(deadline, ask_controller(shell, requests::no_change())).await, Ok(Ok(_))) {
+    if !matches!(timeout_at(deadline, ask_controller(&backups.cluster, requests::no_change())).await, Ok(Ok(_))) {
         return all_failed("the controller did not answer");
     }
 
     // The rest of the time is for the groups. They come last, because their consumers go on meanwhile.
-    let partitions = partitions_by_id(shell, topic_ids.iter().copied());
-    let reports = Task { deadline: Some(deadline - within / 4), ..task }.run(shell, partitions).await;
+    let partitions = partitions_by_id(backups, topic_ids.iter().copied());
+    let reports = Task { deadline: Some(deadline - within / 4), ..task }.run(&backups.cluster, partitions).await;
     let mut failures = failures_of(&reports);
 
     let complete: Vec<Uuid> = topic_ids.iter().copied().filter(|id| !failures.contains_key(id)).collect();
     if complete.is_empty() {
         return failures;
     }
-    let Ok(unsaved) = timeout_at(deadline, save_groups(shell, complete.clone(), &reports)).await else {
+    let Ok(unsaved) = timeout_at(deadline, save_groups(backups, complete.clone(), &reports)).await else {
         let why = "the offsets of its groups were not saved in time";
         failures.extend(complete.into_iter().map(|id| (id, why.to_owned())));
         return failures;
@@ -94,14 +94,14 @@ async fn back_up(
     failures.extend(unsaved);
 
     // A leader that was elected meanwhile has taken records again. All others answer at once.
-    let partitions = partitions_by_id(shell, complete.into_iter().filter(|id| !failures.contains_key(id)));
-    let reports = Task { deadline: Some(deadline), ..task }.run(shell, partitions).await;
+    let partitions = partitions_by_id(backups, complete.into_iter().filter(|id| !failures.contains_key(id)));
+    let reports = Task { deadline: Some(deadline), ..task }.run(&backups.cluster, partitions).await;
     failures.extend(failures_of(&reports));
     failures
 }
 
-fn partitions_by_id(shell: &Shell, topic_ids: impl Iterator<Item = Uuid>) -> Vec<TaskReport> {
-    let image = shell.image();
+fn partitions_by_id(backups: &Backups, topic_ids: impl Iterator<Item = Uuid>) -> Vec<TaskReport> {
+    let image = backups.cluster.image();
     topic_ids.filter_map(|id| image.topic_by_id(id)).flat_map(|topic| partitions_of(topic)).collect()
 }
 
@@ -117,10 +117,10 @@ fn failures_of(reports: &Reports) -> BTreeMap<Uuid, String> {
     failures
 }
 
-async fn save_groups(shell: &Shell, topic_ids: Vec<Uuid>, reports: &Reports) -> BTreeMap<Uuid, String> {
-    let answers = groups::gather(shell, &shell.image(), &topic_ids).await;
+async fn save_groups(backups: &Backups, topic_ids: Vec<Uuid>, reports: &Reports) -> BTreeMap<Uuid, String> {
+    let answers = groups::gather(&backups.cluster, &backups.cluster.image(), &topic_ids).await;
     let blank = LastBackupObject {
-        saved_at: shell.clock().wall.0,
+        saved_at: backups.cluster.clock().wall.0,
         has_all_groups: answers.iter().all(Option::is_some),
         ..LastBackupObject::default()
     };
@@ -142,18 +142,19 @@ async fn save_groups(shell: &Shell, topic_ids: Vec<Uuid>, reports: &Reports) -> 
         object.reaches = Reaches(of_topic.filter_map(|(id, report)| Some((*id, report.reach?))).collect()).to_saved();
     }
 
-    let writes = stream::iter(objects)
-        .map(|(topic_id, object)| async move { write(shell, topic_id, object).await.err().map(|why| (topic_id, why)) });
+    let writes = stream::iter(objects).map(|(topic_id, object)| async move {
+        write(backups, topic_id, object).await.err().map(|why| (topic_id, why))
+    });
     writes.buffered(RESTORE_REQUESTS).filter_map(std::future::ready).collect().await
 }
 
-async fn write(shell: &Shell, topic_id: Uuid, object: LastBackupObject) -> Result<(), String> {
-    let status = shell.node.bucket_status();
-    let bucket = match shell.buckets.current() {
+async fn write(backups: &Backups, topic_id: Uuid, object: LastBackupObject) -> Result<(), String> {
+    let status = backups.cluster.node().bucket_status();
+    let bucket = match backups.buckets.current() {
         Some(bucket) if status.ownership == Ownership::Ours && status.failure.is_none() => bucket,
         _ => return Err("the bucket cannot be used".to_owned()),
     };
-    let key = last_backup_key(shell.image().cluster_id, topic_id);
+    let key = last_backup_key(backups.cluster.image().cluster_id, topic_id);
     let object = objects::write(&*bucket, &key, object).await.map_err(|error| error.to_string())?;
     if object.has_all_groups { Ok(()) } else { Err("the coordinators of some groups do not answer".to_owned()) }
 }

@@ -9,12 +9,11 @@ use highwater_core::controller::restore::Step;
 use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{BackupName, Contents, Folder, Garbage, Holder, Marker, SavedGarbage};
 use highwater_protocol::ids::LeaderEpoch;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::random;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::objects::{Index, StateObject, read, state_key};
+use super::service::Backups;
 use super::{Rejection, bucket_failed, change_cluster, compute, make_step, silent};
 
 /// What the controller's leader knows about the folder `backup`.
@@ -36,26 +35,26 @@ impl Lineage {
     }
 
     /// Returns the name of the next backup.
-    pub(super) fn next_name(&mut self, shell: &Shell) -> BackupName {
-        let image = shell.image();
+    pub(super) fn next_name(&mut self, backups: &Backups) -> BackupName {
+        let image = backups.cluster.image();
         self.sequence = self.sequence.max(image.bucket.history.saved_state) + 1;
         BackupName {
             history: image.bucket.history.number,
             term: self.term.0,
             sequence: self.sequence,
-            time_ms: shell.clock().wall.0.max(0),
+            time_ms: backups.cluster.clock().wall.0.max(0),
             writer: self.writer,
         }
     }
 
     /// Returns the backup name for a state that was just gathered. The controller commits the name first, so any log
     /// that has the name also has that state.
-    pub(super) async fn next_state_name(&mut self, shell: &Arc<Shell>) -> Result<BackupName, Rejection> {
-        let name = self.next_name(shell);
+    pub(super) async fn next_state_name(&mut self, backups: &Backups) -> Result<BackupName, Rejection> {
+        let name = self.next_name(backups);
         // Another leader would take the command, and then seem to have written this state itself.
-        self.confirm_leadership(shell).await?;
+        self.confirm_leadership(backups).await?;
         let history = History { number: name.history, saved_state: name.sequence };
-        change_cluster(shell, requests::EditBucket(BucketEdit::Advance(history))).await?;
+        change_cluster(backups, requests::EditBucket(BucketEdit::Advance(history))).await?;
         Ok(name)
     }
 
@@ -63,7 +62,7 @@ impl Lineage {
     /// of its disks has written it.
     pub(super) async fn compare(
         &mut self,
-        shell: &Arc<Shell>,
+        backups: &Backups,
         bucket: &dyn Bucket,
         index: &Index,
     ) -> Result<(), Rejection> {
@@ -72,7 +71,7 @@ impl Lineage {
             self.sequence = self.sequence.max(name.sequence);
         }
 
-        let image = shell.image();
+        let image = backups.cluster.image();
         let known = image.bucket.history;
         let has_later_term = newest.term > self.term.0;
         let is_unknown = newest.sequence > known.saved_state || newest.history > known.number;
@@ -84,15 +83,15 @@ impl Lineage {
         }
 
         // The confirmation comes after the listing, which therefore has nothing of a successor.
-        self.confirm_leadership(shell).await?;
+        self.confirm_leadership(backups).await?;
         if self.has_written {
             tracing::warn!(
                 bucket = bucket.url(),
                 "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
             );
-            change_cluster(shell, requests::EditBucket(BucketEdit::ShutOut(random()))).await?;
+            change_cluster(backups, requests::EditBucket(BucketEdit::ShutOut(random()))).await?;
         }
-        leave(shell, bucket, newest).await?;
+        leave(backups, bucket, newest).await?;
         self.left = Some(newest);
         Ok(())
     }
@@ -105,7 +104,7 @@ impl Lineage {
     /// Returns the keys of the backups that were replaced a whole delay ago. The last ones of each history stay.
     pub(super) async fn find_due(
         &mut self,
-        shell: &Shell,
+        backups: &Backups,
         bucket: &dyn Bucket,
         index: &Index,
     ) -> Result<Vec<String>, Rejection> {
@@ -113,39 +112,50 @@ impl Lineage {
             Some(replaced) => replaced,
             None => {
                 let saved = index.heartbeat(bucket).await.map_err(bucket_failed)?.replaced.unwrap_or_default();
-                Garbage::resume(&saved, &shell.image().bucket, shell.clock().now)
+                Garbage::resume(&saved, &backups.cluster.image().bucket, backups.cluster.clock().now)
             }
         };
-        let delay_ms = shell.node.remote_config().delete_delay_ms;
-        let due = replaced.update(index.replaced_keys(), shell.clock().now, shell.image().bucket.uptime, delay_ms);
+        let delay_ms = backups.cluster.node().remote_config().delete_delay_ms;
+        let due = replaced.update(
+            index.replaced_keys(),
+            backups.cluster.clock().now,
+            backups.cluster.image().bucket.uptime,
+            delay_ms,
+        );
 
         // A leader that was paused has an old uptime (tiering rule 19).
-        if shell.image().has_uptime() && replaced.lacks_stamps() && self.confirm_leadership(shell).await.is_ok() {
-            replaced.stamp(shell.image().bucket.uptime);
+        if backups.cluster.image().has_uptime()
+            && replaced.lacks_stamps()
+            && self.confirm_leadership(backups).await.is_ok()
+        {
+            replaced.stamp(backups.cluster.image().bucket.uptime);
         }
         self.replaced = Some(replaced);
         Ok(due)
     }
 
     /// Returns the waits of the replaced backups, for the next leader.
-    pub(super) fn saved_waits(&self, shell: &Shell) -> Option<SavedGarbage> {
-        self.replaced.as_ref()?.to_saved(&shell.image().bucket)
+    pub(super) fn saved_waits(&self, backups: &Backups) -> Option<SavedGarbage> {
+        self.replaced.as_ref()?.to_saved(&backups.cluster.image().bucket)
     }
 
     /// Deletes the backups that are due.
-    pub(super) async fn sweep(&self, shell: &Shell, bucket: &dyn Bucket, due: Vec<String>) -> Result<(), Rejection> {
+    pub(super) async fn sweep(
+        &self,
+        backups: &Backups,
+        bucket: &dyn Bucket,
+        due: Vec<String>,
+    ) -> Result<(), Rejection> {
         if due.is_empty() {
             return Ok(());
         }
-        self.confirm_leadership(shell).await?;
+        self.confirm_leadership(backups).await?;
         bucket.delete(due).await.map_err(bucket_failed)
     }
 
-    async fn confirm_leadership(&self, shell: &Shell) -> Result<(), Rejection> {
-        let controller = shell.node.controller();
-        let mut actions = Actions::default();
-        let confirmation = controller.confirm_leadership(&mut actions);
-        actions.run(&shell.notifiers);
+    async fn confirm_leadership(&self, backups: &Backups) -> Result<(), Rejection> {
+        let controller = backups.cluster.node().controller();
+        let confirmation = backups.cluster.act(|actions| controller.confirm_leadership(actions));
         let leads =
             confirmation.await.is_ok() && controller.serving().is_some_and(|serving| serving.epoch == self.term);
         if leads { Ok(()) } else { Err(silent("the controller")) }
@@ -153,8 +163,8 @@ impl Lineage {
 }
 
 /// Leaves the history of a state. What only that state has is kept, and its ids are not given out again.
-async fn leave(shell: &Arc<Shell>, bucket: &dyn Bucket, name: BackupName) -> Result<(), Rejection> {
-    let left = match read::<StateObject>(bucket, state_key(shell.image().cluster_id, name)).await {
+async fn leave(backups: &Backups, bucket: &dyn Bucket, name: BackupName) -> Result<(), Rejection> {
+    let left = match read::<StateObject>(bucket, state_key(backups.cluster.image().cluster_id, name)).await {
         Ok(object) => object.state,
         // That must not end the backups.
         Err(BucketError::Damaged(_)) => SavedState::default(),
@@ -163,18 +173,18 @@ async fn leave(shell: &Arc<Shell>, bucket: &dyn Bucket, name: BackupName) -> Res
     let used_ids = left.used_ids();
 
     // The holds come before the new history (tiering rule 13).
-    hold_differences(shell, bucket, name, left).await.map_err(bucket_failed)?;
-    change_cluster(shell, requests::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
-    make_step(shell, Step::skip_ids(used_ids, random())).await
+    hold_differences(backups, bucket, name, left).await.map_err(bucket_failed)?;
+    change_cluster(backups, requests::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
+    make_step(backups, Step::skip_ids(used_ids, random())).await
 }
 
 async fn hold_differences(
-    shell: &Shell,
+    backups: &Backups,
     bucket: &dyn Bucket,
     name: BackupName,
     left: SavedState,
 ) -> Result<(), BucketError> {
-    let image = shell.image();
+    let image = backups.cluster.image();
     let cluster_id = image.cluster_id;
     let holder = Holder::History(name.history);
     let shared = Arc::clone(&image);

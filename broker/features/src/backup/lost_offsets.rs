@@ -12,13 +12,13 @@ use highwater_core::rejection::Rejection;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::ids::PartitionId;
-use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::limits::{COORDINATOR_REQUESTS, COORDINATOR_WAIT};
 use super::make_step;
 use super::objects::Index;
 use super::report::{Report, time};
+use super::service::Backups;
 
 /// What the backup has of the coordinators that are about to be recovered.
 pub struct LostOffsets {
@@ -29,21 +29,21 @@ pub struct LostOffsets {
 
 impl LostOffsets {
     /// Reads the groups that these partitions coordinate. Once the partitions have leaders, the next backup replaces them.
-    pub async fn read(shell: &Shell, partitions: &[PartitionId]) -> Self {
-        let groups = match timeout(COORDINATOR_WAIT, saved_groups(shell, partitions)).await {
+    pub async fn read(backups: &Backups, partitions: &[PartitionId]) -> Self {
+        let groups = match timeout(COORDINATOR_WAIT, saved_groups(backups, partitions)).await {
             Ok(groups) => groups.map_err(|error| error.to_string()),
             Err(_) => Err("the bucket does not answer".to_owned()),
         };
-        Self { groups, read_at: shell.clock().wall.0 }
+        Self { groups, read_at: backups.cluster.clock().wall.0 }
     }
 
     /// Commits the offsets that the groups lack. Health keeps a finding about those that do not get them.
-    pub async fn put_back(self, shell: &Arc<Shell>) {
+    pub async fn put_back(self, backups: &Backups) {
         let left: Vec<String> = match self.groups {
             Ok(groups) => {
                 let commits = stream::iter(groups).map(|group| async move {
                     let id = group.id.clone();
-                    commit_missing(shell, group).await.is_none().then_some(id)
+                    commit_missing(backups, group).await.is_none().then_some(id)
                 });
                 commits.buffered(COORDINATOR_REQUESTS).filter_map(std::future::ready).collect().await
             }
@@ -58,22 +58,23 @@ impl LostOffsets {
         let mut report = Report::default();
         report.warn_until_dismissed("lost_offsets", &message, left);
         if !report.findings.is_empty()
-            && let Err(Rejection { message: reason, .. }) = make_step(shell, Step::keep_findings(report.findings)).await
+            && let Err(Rejection { message: reason, .. }) =
+                make_step(backups, Step::keep_findings(report.findings)).await
         {
             tracing::warn!(reason, "failed to keep the finding that recovered groups may lack offsets");
         }
     }
 }
 
-async fn saved_groups(shell: &Shell, partitions: &[PartitionId]) -> Result<Vec<SavedGroup>, BucketError> {
-    let image = shell.image();
+async fn saved_groups(backups: &Backups, partitions: &[PartitionId]) -> Result<Vec<SavedGroup>, BucketError> {
+    let image = backups.cluster.image();
     let topic_id = image.topic(OFFSETS_TOPIC).map(|topic| topic.id);
     let lost: BTreeSet<i32> =
         partitions.iter().filter(|(id, _)| Some(*id) == topic_id).map(|(_, index)| *index).collect();
     if lost.is_empty() {
         return Ok(Vec::new());
     }
-    let Some(bucket) = shell.buckets.current() else { return Ok(Vec::new()) };
+    let Some(bucket) = backups.buckets.current() else { return Ok(Vec::new()) };
 
     let index = Index::list(&*bucket, image.cluster_id).await?;
     let saved = index.groups(&*bucket, RestorePoint::default()).await?.unwrap_or_default();
@@ -82,16 +83,16 @@ async fn saved_groups(shell: &Shell, partitions: &[PartitionId]) -> Result<Vec<S
 }
 
 /// Returns `None` if the group may still lack offsets. Those that it has stay: they may be newer than the backup.
-async fn commit_missing(shell: &Shell, group: SavedGroup) -> Option<()> {
+async fn commit_missing(backups: &Backups, group: SavedGroup) -> Option<()> {
     if group.share_origin.is_some() {
         return None;
     }
-    let admin = shell.own_client().await.ok()?.admin();
+    let admin = backups.cluster.own_client().await.ok()?.admin();
     let committed = admin.group_offsets(&group.id).await.ok()?;
     let partitions = committed.into_iter().map(|offset| (offset.topic, offset.partition));
     let with_offset: BTreeSet<(String, i32)> = partitions.collect();
 
-    let image = shell.image();
+    let image = backups.cluster.image();
     let mut missing = Vec::new();
     for saved in group.offsets {
         let has_partition = image.partition(saved.topic_uuid(), saved.partition).is_some();

@@ -17,7 +17,7 @@ use super::{Rejection, Restore, bucket_failed};
 impl Restore {
     /// Returns how far the bucket has each partition of a topic, if it can take the partition's place.
     pub async fn ends(&self, name: &str) -> Result<Vec<BackedUpEnd>, Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let topic = image.topic(name).ok_or_else(no_topic)?;
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
         let ends = stream::iter(partitions).map(|partition| self.end(self.own_folder((topic.id, partition))));
@@ -31,7 +31,7 @@ impl Restore {
 
     /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
     pub async fn prepare_partition(&self, id: (Uuid, i32), raft_id: u64) -> Result<requests::Restore, Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         self.wait_for_own_folder().await?;
         let folder = self.own_folder(id);
         let name = &image.topic_by_id(folder.topic_id).ok_or_else(no_topic)?.name;
@@ -46,12 +46,12 @@ impl Restore {
         // It needs no pin: only the partition's own leader deletes there, and not before it is restored.
         plan.save(&*self.bucket, folder).await.map_err(bucket_failed)?;
         let step = Step::partition(id, raft_id, plan.beginning(image.is_tiered(name)));
-        Ok(requests::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
+        Ok(requests::Restore(Box::new(step), Arc::clone(self.backups.cluster.node().static_config())))
     }
 
     /// A folder that is not mounted must not pass for a bucket without a backup.
     async fn check_folder_exists(&self) -> Result<(), Rejection> {
-        if read_owner(&*self.bucket, self.shell.image().cluster_id).await.map_err(bucket_failed)?.is_some() {
+        if read_owner(&*self.bucket, self.backups.cluster.image().cluster_id).await.map_err(bucket_failed)?.is_some() {
             return Ok(());
         }
         let message = format!(
@@ -69,7 +69,7 @@ impl Restore {
 
     async fn plan_in_place(&self, folder: Folder) -> Result<Option<RestorePlan>, BucketError> {
         // A mirror could not continue such records. It copies them from its source again.
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mirrored = image.topic_by_id(folder.topic_id).and_then(|topic| image.mirrors.topic(&topic.name));
         if mirrored.is_some_and(|topic| topic.is_copied()) {
             return Ok(None);
@@ -89,7 +89,7 @@ impl Restore {
     }
 
     fn own_folder(&self, (topic_id, partition): (Uuid, i32)) -> Folder {
-        Folder { cluster_id: self.shell.image().cluster_id, topic_id, partition }
+        Folder { cluster_id: self.backups.cluster.image().cluster_id, topic_id, partition }
     }
 }
 

@@ -23,6 +23,7 @@ mod partitions;
 mod positions;
 mod report;
 mod running_members;
+mod service;
 mod take_over;
 mod tasks;
 mod times;
@@ -43,10 +44,9 @@ use highwater_node::bucket::{Bucket, BucketError};
 use highwater_node::tiering::{Ownership, RestorePoint, read_owner};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use highwater_services::cluster::Cluster;
 use highwater_services::security::OwnChanges;
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep};
 
 pub use self::kept::warnings;
@@ -54,6 +54,7 @@ pub use self::last_backup::{back_up_last, gets_last_backup};
 use self::limits::OWNER_WAIT;
 pub use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
+pub use self::service::{BackupStatus, Backups};
 pub use self::trim::back_up_before_trim;
 pub use self::writer::back_up;
 
@@ -62,7 +63,7 @@ const AUDIT_CLIENT: &str = "restore";
 
 /// One request of `highwater restore` or `highwater backup`.
 pub struct Restore {
-    shell: Arc<Shell>,
+    backups: Arc<Backups>,
     bucket: Arc<dyn Bucket>,
     /// Whether it only reports what it would do.
     is_dry_run: bool,
@@ -74,25 +75,31 @@ pub struct Restore {
 
 impl Restore {
     /// Finds the bucket. `url` is where the operator expects the backup, or empty.
-    pub fn new(shell: &Arc<Shell>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
+    pub fn new(backups: &Arc<Backups>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
         let url = url.trim().trim_end_matches('/');
         let expected = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
         let advice =
             format!("start all nodes with `-D remote.bucket={expected:.1000}`, and with the keys of that bucket");
-        let Some(bucket) = shell.buckets.current() else {
-            let problem = shell.buckets.problem().map(|why| format!("the bucket cannot be used: {why}"));
+        let Some(bucket) = backups.buckets.current() else {
+            let problem = backups.buckets.problem().map(|why| format!("the bucket cannot be used: {why}"));
             return Err(invalid(problem.unwrap_or_else(|| format!("the cluster has no bucket: {advice}"))));
         };
         if !url.is_empty() && url != bucket.url().trim_end_matches('/') {
             return Err(invalid(format!("a restore reads only the cluster's own bucket, {}: {advice}", bucket.url())));
         }
-        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run, point: RestorePoint::default(), skips_schemas: false })
+        Ok(Self {
+            backups: Arc::clone(backups),
+            bucket,
+            is_dry_run,
+            point: RestorePoint::default(),
+            skips_schemas: false,
+        })
     }
 
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
     async fn lock_restores(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
-        let lock = self.shell.backups.lock.lock().await;
-        ask_controller(&self.shell, requests::no_change()).await?;
+        let lock = self.backups.lock.lock().await;
+        ask_controller(&self.backups.cluster, requests::no_change()).await?;
         Ok(lock)
     }
 
@@ -100,9 +107,16 @@ impl Restore {
     async fn wait_for_own_folder(&self) -> Result<(), Rejection> {
         self.check_owner_exists().await?;
         let deadline = Instant::now() + OWNER_WAIT;
-        while !matches!(self.shell.node.bucket_status().ownership, Ownership::Ours) {
+        while !matches!(self.backups.cluster.node().bucket_status().ownership, Ownership::Ours) {
             if Instant::now() >= deadline {
-                let why = self.shell.node.bucket_status().failure.map(|why| format!(" ({why})")).unwrap_or_default();
+                let why = self
+                    .backups
+                    .cluster
+                    .node()
+                    .bucket_status()
+                    .failure
+                    .map(|why| format!(" ({why})"))
+                    .unwrap_or_default();
                 let url = self.bucket.url();
                 return Err(invalid(format!(
                     "this cluster does not own its folder in {url}{why}: see `highwater cluster health`"
@@ -115,7 +129,7 @@ impl Restore {
 
     /// Fails if the bucket was emptied. The nodes notice that only at their next look, and no waiting cures it.
     async fn check_owner_exists(&self) -> Result<(), Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let url = self.bucket.url();
         let was_written = image.bucket.owner.as_ref().is_some_and(|owner| !owner.is_new && !owner.takes_over);
         if was_written && !image.may_claim(url) && matches!(read_owner(&*self.bucket, image.cluster_id).await, Ok(None))
@@ -131,37 +145,39 @@ impl Restore {
 }
 
 /// Has the controller make a step. Afterwards this node's image has it.
-pub async fn make_step(shell: &Arc<Shell>, step: Step) -> Result<(), Rejection> {
-    change_cluster(shell, requests::Restore(Box::new(step), Arc::clone(shell.node.static_config()))).await?;
-    shell.notifiers.reconciler.notify();
+pub async fn make_step(backups: &Backups, step: Step) -> Result<(), Rejection> {
+    change_cluster(backups, requests::Restore(Box::new(step), Arc::clone(backups.cluster.node().static_config())))
+        .await?;
+    backups.cluster.notifiers().reconciler.notify();
     Ok(())
 }
 
 /// Has the controller make a change, which the audit log records.
 async fn change_cluster(
-    shell: &Arc<Shell>,
+    backups: &Backups,
     request: impl TypedRequest<Request, Reply = Result<(), Rejection>>,
 ) -> Result<(), Rejection> {
     let request = request.erase();
-    let changes = shell.image().summarize(request.as_any());
-    let audited = OwnChanges::new(&shell.audit, AUDIT_CLIENT, ApiKey::RestoreBackup, changes);
+    let changes = backups.cluster.image().summarize(request.as_any());
+    let audited = OwnChanges::new(backups.security.audit(), AUDIT_CLIENT, ApiKey::RestoreBackup, changes);
 
-    let reply = ask_controller(shell, request).await?;
+    let reply = ask_controller(&backups.cluster, request).await?;
     audited.finish(&reply);
     reply
 }
 
 /// Returns the controller's reply to a command, or an error if it does not answer.
-async fn ask_controller<R: TypedRequest<Request>>(shell: &Arc<Shell>, request: R) -> Result<R::Reply, Rejection> {
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+async fn ask_controller<R: TypedRequest<Request>>(cluster: &Cluster, request: R) -> Result<R::Reply, Rejection> {
+    let reply = cluster.act(|actions| cluster.ask_controller(request, CONTROLLER_WAIT, actions));
     reply.await.map_err(|_| silent("the controller"))
 }
 
 /// Whether a topic has `remote.log.copy.disable=true`.
-fn is_copy_disabled(shell: &Shell, image: &Image, topic: &str) -> bool {
-    image.topic_config(topic, shell.config.node_id, shell.node.static_config()).tiering.is_copy_disabled
+fn is_copy_disabled(backups: &Backups, image: &Image, topic: &str) -> bool {
+    image
+        .topic_config(topic, backups.cluster.node_id(), backups.cluster.node().static_config())
+        .tiering
+        .is_copy_disabled
 }
 
 fn invalid(message: String) -> Rejection {

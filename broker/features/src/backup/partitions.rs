@@ -89,7 +89,11 @@ impl Restore {
         let mut configs: Vec<TopicConfig> = Vec::new();
         let mut partitions = Vec::new();
         for (topic_index, (_, topic)) in topics.iter().enumerate() {
-            configs.push(image.topic_config(&topic.name, self.shell.config.node_id, self.shell.node.static_config()));
+            configs.push(image.topic_config(
+                &topic.name,
+                self.backups.cluster.node_id(),
+                self.backups.cluster.node().static_config(),
+            ));
             partitions.extend((0..topic.partitions.cast_signed()).map(|partition| (topic_index, partition)));
         }
 
@@ -117,7 +121,11 @@ impl Restore {
         config: &TopicConfig,
         searched_manifests: usize,
     ) -> Result<Option<PartitionBackup>, BucketError> {
-        debug_assert_eq!(target.cluster_id, self.shell.image().cluster_id, "other clusters' folders get only pins");
+        debug_assert_eq!(
+            target.cluster_id,
+            self.backups.cluster.image().cluster_id,
+            "other clusters' folders get only pins"
+        );
 
         let Some((contents, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
         let folder = contents.folder;
@@ -144,7 +152,7 @@ impl Restore {
             plan.save(&*self.bucket, target).await?;
         }
 
-        let now_ms = self.shell.clock().wall.0;
+        let now_ms = self.backups.cluster.clock().wall.0;
         let age_ms = plan.objects().first().map_or(0, |row| now_ms.saturating_sub(row.age().0));
         let is_too_old = config.retention_ms >= 0 && age_ms > config.retention_ms;
         let is_too_large = config.retention_bytes >= 0 && plan.bytes().cast_signed() > config.retention_bytes;

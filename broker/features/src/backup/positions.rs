@@ -72,7 +72,7 @@ impl Restore {
         }
 
         let mut positions = Positions::default();
-        for subscription in subscriptions_of(&self.shell.image(), &new.name) {
+        for subscription in subscriptions_of(&self.backups.cluster.image(), &new.name) {
             let offsets = by_id.remove(&subscription.name).map(|group| group.offsets).unwrap_or_default();
             if last.has_all_groups && offsets.iter().all(|saved| saved.queue.is_some()) {
                 positions.exact_subscriptions.insert(subscription.name.clone());
@@ -120,7 +120,7 @@ impl Restore {
         report.warn_about("groups", "These groups and subscriptions get their positions back", resumed);
         self.report_running_members(&consumers, report).await;
 
-        let mut unsure = subscriptions_of(&self.shell.image(), topic);
+        let mut unsure = subscriptions_of(&self.backups.cluster.image(), topic);
         unsure.retain(|subscription| !positions.exact_subscriptions.contains(&subscription.name));
         let message = "These subscriptions might push records again, and are paused. `highwater subscription replay` chooses where one \
                        continues, and `highwater subscription resume` starts it";
@@ -130,7 +130,7 @@ impl Restore {
         }
 
         if !positions.queues.is_empty() {
-            groups::with_offsets_topic(&self.shell).await?;
+            groups::with_offsets_topic(&self.backups.cluster).await?;
         }
         let taken = self.set_groups(consumers, Occasion::DeletedTopic).await?;
         report.warn_about(
@@ -144,7 +144,7 @@ impl Restore {
             }
             subscription.is_paused = true;
             subscription.revision += 1;
-            change_cluster(&self.shell, requests::PutSubscription(Box::new(subscription))).await?;
+            change_cluster(&self.backups, requests::PutSubscription(Box::new(subscription))).await?;
         }
         Ok(())
     }

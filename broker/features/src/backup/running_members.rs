@@ -13,7 +13,7 @@ use super::report::Report;
 impl Restore {
     /// Names the restored offsets too, because the next commit of a member overwrites them.
     pub(super) async fn report_running_members(&self, groups: &[SavedGroup], report: &mut Report) {
-        if groups.is_empty() || self.shell.image().topic(OFFSETS_TOPIC).is_none() {
+        if groups.is_empty() || self.backups.cluster.image().topic(OFFSETS_TOPIC).is_none() {
             return;
         }
         let running = self.groups_with_members().await;
@@ -40,7 +40,7 @@ impl Restore {
 
     /// Returns `None` unless all coordinators answer.
     async fn groups_with_members(&self) -> Option<BTreeSet<String>> {
-        let client = self.shell.own_client().await.ok()?;
+        let client = self.backups.cluster.own_client().await.ok()?;
         let mut listed = client.admin().list_live_groups(MEMBER_CHECK_TIME).await.ok()?;
         listed.groups.retain(|group| !matches!(group.state(), GroupState::Empty | GroupState::Dead));
         listed.missing.is_empty().then(|| listed.groups.into_iter().map(|group| group.group).collect())

@@ -24,7 +24,7 @@ impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
     pub async fn take_over(&self) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         if image.is_restoring() {
             let source = image.restore.source();
             return Err(invalid(format!(
@@ -45,11 +45,11 @@ impl Restore {
         // The holds come before the new history (tiering rule 13).
         self.hold_all(newer).await.map_err(bucket_failed)?;
         self.pin_for_earlier_successors(&image).await.map_err(bucket_failed)?;
-        if self.shell.node.bucket_status().ownership != Ownership::Ours {
+        if self.backups.cluster.node().bucket_status().ownership != Ownership::Ours {
             self.begin_history(&image).await?;
         }
 
-        change_cluster(&self.shell, requests::EditBucket(BucketEdit::TakeOver(random()))).await?;
+        change_cluster(&self.backups, requests::EditBucket(BucketEdit::TakeOver(random()))).await?;
         self.wait_for_all_folders().await?;
 
         // A restored cluster holds its manifests until it has taken over (tiering rule 14).
@@ -71,7 +71,7 @@ impl Restore {
     async fn wait_for_all_folders(&self) -> Result<(), Rejection> {
         let deadline = Instant::now() + RESTORE_RETRY_TIME;
         loop {
-            let status = self.shell.node.bucket_status();
+            let status = self.backups.cluster.node().bucket_status();
             if status.ownership == Ownership::Ours && status.foreign_origins.is_empty() {
                 return Ok(());
             }
@@ -88,7 +88,7 @@ impl Restore {
     async fn check_successor_has_stopped(&self, own_id: Uuid) -> Result<(), Rejection> {
         let Some(successor) = self.successor(own_id).await.map_err(bucket_failed)? else { return Ok(()) };
         match newest_state(&*self.bucket, successor).await.map_err(bucket_failed)? {
-            Some(backup) if backup.is_recent(self.shell.clock().earliest().0) => Err(invalid(format!(
+            Some(backup) if backup.is_recent(self.backups.cluster.clock().earliest().0) => Err(invalid(format!(
                 "cluster {successor} has taken over from this one, and may be running: it has written a backup at {}. If the \
                  clients use it, stop this cluster. Otherwise stop that one, and run this again once `highwater backup list` shows \
                  it as stopped",
@@ -106,7 +106,7 @@ impl Restore {
                 && !image.bucket.origins.contains(&other)
             {
                 let marker = Marker { cluster_id: origin, holder: Holder::Cluster(other), topic_id: Uuid::nil() };
-                marker.create(&*self.bucket, self.shell.clock().wall.0).await?;
+                marker.create(&*self.bucket, self.backups.cluster.clock().wall.0).await?;
             }
         }
         Ok(())
@@ -117,7 +117,7 @@ impl Restore {
         let index = Index::list(&*self.bucket, image.cluster_id).await.map_err(bucket_failed)?;
         let highest = index.states.last().map_or(0, |name| name.history).max(image.bucket.history.number);
         let edit = BucketEdit::begin_history(highest.saturating_add(1));
-        change_cluster(&self.shell, requests::EditBucket(edit)).await
+        change_cluster(&self.backups, requests::EditBucket(edit)).await
     }
 
     /// Returns the time of the old cluster's newest backup when this one was restored.
@@ -127,7 +127,7 @@ impl Restore {
     }
 
     async fn consequences(&self) -> Result<Report, Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mut report = Report::default();
         let mut origins = Vec::new();
         let mut running = Vec::new();
@@ -143,7 +143,7 @@ impl Restore {
 
             let owner = successor.unwrap_or(origin);
             let Some(backup) = newest_state(&*self.bucket, owner).await.map_err(bucket_failed)? else { continue };
-            if !backup.is_recent(self.shell.clock().earliest().0) {
+            if !backup.is_recent(self.backups.cluster.clock().earliest().0) {
                 continue;
             }
 
@@ -160,7 +160,7 @@ impl Restore {
             running.push(format!("{owner} (backup of {saved_at})"));
         }
 
-        let ownership = self.shell.node.bucket_status().ownership;
+        let ownership = self.backups.cluster.node().bucket_status().ownership;
         if ownership == Ownership::Missing
             && let Some(topic) = image.tiered_topics().next()
         {
@@ -181,7 +181,7 @@ impl Restore {
         } else if origins.is_empty() {
             report.warn("done", "This cluster owns all its folders already");
         }
-        if !origins.is_empty() && self.shell.node.remote_config().backup_ms.is_none() {
+        if !origins.is_empty() && self.backups.cluster.node().remote_config().backup_ms.is_none() {
             report.warn(
                 "backups_off",
                 "Backups are off in this cluster, so the bucket will have none of its new records: set remote.backup.ms",

@@ -8,10 +8,9 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::topics::is_internal;
 use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind, TaskReport, TaskRequest, TaskResponse};
 use highwater_protocol::ids::PartitionId;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::USAGE_WAIT;
 use highwater_services::base::random;
-use highwater_services::shell::Shell;
+use highwater_services::cluster::Cluster;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{TASK_CHECKS, TASK_PARTITIONS, TASK_PATIENCE};
@@ -38,18 +37,18 @@ impl Task {
     }
 
     /// Returns once each partition is done, or has run out of time. Those that are deleted meanwhile are left out.
-    pub(super) async fn run(self, shell: &Shell, partitions: Vec<TaskReport>) -> Reports {
+    pub(super) async fn run(self, cluster: &Cluster, partitions: Vec<TaskReport>) -> Reports {
         let mut reports = Reports::new();
         let mut stuck_since: BTreeMap<PartitionId, Instant> = BTreeMap::new();
         let mut asked = partitions;
         for attempt in 0.. {
-            let image = shell.image();
+            let image = cluster.image();
             let exists = |id: PartitionId| id == CLUSTER_STATE || image.partition(id.0, id.1).is_some();
             asked.retain(|partition| exists(partition.id()));
             reports.retain(|id, _| exists(*id));
 
             let mut is_waiting = false;
-            for report in self.ask_all(shell, &asked).await {
+            for report in self.ask_all(cluster, &asked).await {
                 if report.obstacle.is_some() {
                     is_waiting |= stuck_since.entry(report.id()).or_insert_with(Instant::now).elapsed() < self.patience;
                 } else {
@@ -75,11 +74,11 @@ impl Task {
         reports
     }
 
-    async fn ask_all(&self, shell: &Shell, partitions: &[TaskReport]) -> Vec<TaskReport> {
+    async fn ask_all(&self, cluster: &Cluster, partitions: &[TaskReport]) -> Vec<TaskReport> {
         let mut reports = Vec::new();
         let mut by_node: BTreeMap<i32, Vec<TaskReport>> = BTreeMap::new();
         for partition in partitions {
-            match self.node_id.or_else(|| leader_of(shell, partition.id())) {
+            match self.node_id.or_else(|| leader_of(cluster, partition.id())) {
                 Some(node_id) => by_node.entry(node_id).or_default().push(partition.clone()),
                 None => reports.push(stuck(partition, "it has no leader")),
             }
@@ -90,7 +89,7 @@ impl Task {
             for chunk in partitions.chunks(TASK_PARTITIONS) {
                 let request = TaskRequest { id: self.id, kind: self.kind.into(), partitions: chunk.to_vec() };
                 calls.push(async move {
-                    match ask(shell, node_id, request).await {
+                    match ask(cluster, node_id, request).await {
                         Some(response) => response.partitions,
                         None => chunk
                             .iter()
@@ -105,10 +104,8 @@ impl Task {
     }
 }
 
-pub(super) async fn ask(shell: &Shell, node_id: i32, request: TaskRequest) -> Option<TaskResponse> {
-    let mut actions = Actions::default();
-    let reply = shell.node.ask_for_task(node_id, request, &mut actions);
-    actions.run(&shell.notifiers);
+pub(super) async fn ask(cluster: &Cluster, node_id: i32, request: TaskRequest) -> Option<TaskResponse> {
+    let reply = cluster.act(|actions| cluster.node().ask_for_task(node_id, request, actions));
     timeout(USAGE_WAIT, reply).await.ok()?.ok()
 }
 
@@ -135,11 +132,11 @@ pub(super) fn name_of(image: &Image, id: PartitionId) -> String {
     }
 }
 
-fn leader_of(shell: &Shell, id: PartitionId) -> Option<i32> {
+fn leader_of(cluster: &Cluster, id: PartitionId) -> Option<i32> {
     if id == CLUSTER_STATE {
-        return shell.node.controller_node();
+        return cluster.node().controller_node();
     }
-    shell.node.leader(id.0, id.1).map(|leader| leader.node_id)
+    cluster.node().leader(id.0, id.1).map(|leader| leader.node_id)
 }
 
 fn stuck(partition: &TaskReport, why: &str) -> TaskReport {

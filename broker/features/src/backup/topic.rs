@@ -44,7 +44,7 @@ impl Restore {
     /// work.
     pub async fn topic(&self, cluster_id: Uuid, (name, id): (&str, Uuid), new_name: &str) -> Result<Report, Rejection> {
         let _lock = self.lock_restores().await?;
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
         let mut report = Report::default();
 
@@ -106,13 +106,13 @@ impl Restore {
     /// Plans the partitions of a topic, and creates it unless this is a dry run. `old_name` is what the operator has called it.
     async fn bring_back(&self, new: NewTopic, old_name: &str, report: &mut Report) -> Result<(), Rejection> {
         let NewTopic { mut topic, mut source, schemas, deleted_at, undoes_deletion } = new;
-        let image = self.shell.image();
-        let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.shell.node.static_config())?;
+        let image = self.backups.cluster.image();
+        let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.backups.cluster.node().static_config())?;
         if !self.is_dry_run {
             self.wait_for_own_folder().await?;
             if image.bucket.deleted.contains_key(&source.topic_id) {
                 let edit = BucketEdit::Keep(source.topic_id.as_bytes().to_vec());
-                change_cluster(&self.shell, requests::EditBucket(edit)).await?;
+                change_cluster(&self.backups, requests::EditBucket(edit)).await?;
             }
         }
 
@@ -148,15 +148,15 @@ impl Restore {
 
         // Schemas come before the records that name them.
         for step in schemas {
-            make_step(&self.shell, step).await?;
+            make_step(&self.backups, step).await?;
         }
         topic.beginnings = survey.beginnings(topic.uuid());
-        make_step(&self.shell, Step::topic(topic)).await
+        make_step(&self.backups, Step::topic(topic)).await
     }
 
     /// Has the leaders of a topic that still exists check its backup. A manifest that is gone would let an older one pass for the newest.
     async fn verify_source(&self, source: &TopicSource) -> Reaches {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         let mut reaches = Reaches::default();
         let is_own = source.cluster_ids[0] == image.cluster_id && self.point.history.is_none();
         if is_own && let Some(topic) = image.topic_by_id(source.topic_id) {
@@ -165,7 +165,7 @@ impl Restore {
                 deadline: Some(Instant::now() + SOURCE_CHECK_TIME),
                 ..Task::new(TaskKind::Verify)
             };
-            reaches.add_reported(&task.run(&self.shell, partitions_of(topic)).await);
+            reaches.add_reported(&task.run(&self.backups.cluster, partitions_of(topic)).await);
         }
         reaches
     }
@@ -186,7 +186,7 @@ impl Restore {
 
         // A topic of this cluster comes back even if the state is damaged.
         let state = index.state(&*self.bucket, RestorePoint { at_ms: None, ..self.point }).await.ok().flatten();
-        let at_ms = self.point.at_ms.into_iter().chain(deleted_at).fold(self.shell.clock().wall.0, i64::min);
+        let at_ms = self.point.at_ms.into_iter().chain(deleted_at).fold(self.backups.cluster.clock().wall.0, i64::min);
         Evidence { reaches, state: state.as_ref(), at_ms }.report(survey, surveyed, report);
         Ok(())
     }
@@ -203,7 +203,7 @@ impl Restore {
         if theirs.schema_count() == 0 {
             return Ok(Vec::new());
         }
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         if self.skips_schemas {
             let message = "The topic comes without its schemas. Records that name one are decoded with whichever has that id here";
             report.warn("schemas", message);
@@ -218,7 +218,9 @@ impl Restore {
             // The next ids are those that the other cluster gives out next.
             steps.push(Step::skip_ids(UsedIds { schema: theirs.last_id(), producer: 0 }, random()));
         }
-        if let Err(Rejection { code, message: why }) = image.rehearse(&steps, self.shell.node.static_config()) {
+        if let Err(Rejection { code, message: why }) =
+            image.rehearse(&steps, self.backups.cluster.node().static_config())
+        {
             let advice = "restore it into a cluster without schemas, or add --no-schemas if its readers do not use this registry";
             return Err(Rejection::new(
                 code,
@@ -230,7 +232,7 @@ impl Restore {
 
     /// Returns the state in which to look for a topic. This cluster needs none for the topics that it knows.
     async fn state_for_topic(&self, cluster_id: Uuid, report: &mut Report) -> Result<Option<SavedState>, Rejection> {
-        let is_own = cluster_id == self.shell.image().cluster_id;
+        let is_own = cluster_id == self.backups.cluster.image().cluster_id;
         if is_own && self.point.is_newest() {
             return Ok(None);
         }
@@ -252,7 +254,7 @@ impl Restore {
         mut deleted: Vec<TopicCandidate>,
         name: &str,
     ) -> Result<Vec<TopicCandidate>, Rejection> {
-        let image = self.shell.image();
+        let image = self.backups.cluster.image();
         deleted.retain(|candidate| candidate.topic.name == name);
         deleted.sort_by_key(|candidate| candidate.deleted_at);
         let marks: BTreeSet<u64> = deleted.iter().map(|candidate| candidate.topic.uuid().as_u64_pair().1).collect();
@@ -278,7 +280,7 @@ impl Restore {
             return candidates;
         }
         candidates.extend(state.deleted.iter().map(TopicCandidate::deleted));
-        if cluster_id == self.shell.image().cluster_id {
+        if cluster_id == self.backups.cluster.image().cluster_id {
             candidates.extend(self.own_topics());
             candidates.sort_by_key(|candidate| candidate.topic.uuid());
             candidates.dedup_by_key(|candidate| candidate.topic.uuid());

@@ -16,13 +16,13 @@ use super::{Rejection, Restore, ask_controller, invalid, is_copy_disabled};
 impl Restore {
     /// Carries out a task of this kind for the whole cluster, and reports what the bucket lacks afterwards.
     pub async fn verify(&self, kind: TaskKind) -> Result<Report, Rejection> {
-        let shell = &self.shell;
+        let backups = &self.backups;
         // Without a controller, the partitions can still be backed up. The report then names the rest.
-        if shell.node.controller_node().is_some() {
-            ask_controller(shell, requests::no_change()).await?;
+        if backups.cluster.node().controller_node().is_some() {
+            ask_controller(&backups.cluster, requests::no_change()).await?;
         }
-        let image = shell.image();
-        let has_backups = shell.node.remote_config().backup_ms.is_some();
+        let image = backups.cluster.image();
+        let has_backups = backups.cluster.node().remote_config().backup_ms.is_some();
         if kind == TaskKind::BackUp && !has_backups {
             return Err(invalid(
                 "backups are off: run `highwater cluster config --set remote.backup.ms=60000` first".to_owned(),
@@ -39,11 +39,11 @@ impl Restore {
             return Ok(Report::default());
         }
 
-        let mut reports = Task::new(kind).run(shell, all_partitions(&image)).await;
+        let mut reports = Task::new(kind).run(&backups.cluster, all_partitions(&image)).await;
         self.upload_again(&image, &mut reports).await;
         // The state comes last, because it notes how far each partition is.
         if has_backups {
-            reports.extend(Task::new(kind).run(shell, vec![TaskReport::new(CLUSTER_STATE)]).await);
+            reports.extend(Task::new(kind).run(&backups.cluster, vec![TaskReport::new(CLUSTER_STATE)]).await);
         }
 
         let mut report = findings(&image, &reports);
@@ -53,7 +53,7 @@ impl Restore {
 
     /// Has all replicas upload the lost objects whose files they have, and updates the reports.
     async fn upload_again(&self, image: &Image, reports: &mut Reports) {
-        let shell = &self.shell;
+        let backups = &self.backups;
         let harmed: Vec<TaskReport> = reports.values().filter(|report| !report.lost.is_empty()).cloned().collect();
         let mut by_node: BTreeMap<i32, Vec<TaskReport>> = BTreeMap::new();
         for report in &harmed {
@@ -65,11 +65,13 @@ impl Restore {
 
         let mut uploads = Vec::new();
         for (node_id, partitions) in by_node {
-            uploads.push(Task { node_id: Some(node_id), ..Task::new(TaskKind::UploadAgain) }.run(shell, partitions));
+            uploads.push(
+                Task { node_id: Some(node_id), ..Task::new(TaskKind::UploadAgain) }.run(&backups.cluster, partitions),
+            );
         }
         let uploads = join_all(uploads).await;
 
-        for (id, after) in Task::new(TaskKind::Verify).run(shell, harmed).await {
+        for (id, after) in Task::new(TaskKind::Verify).run(&backups.cluster, harmed).await {
             let Some(report) = reports.get_mut(&id) else { continue };
             report.obstacle = after.obstacle;
             if !after.is_done {
@@ -88,7 +90,7 @@ impl Restore {
     fn report_topics(&self, image: &Image, reports: &Reports, report: &mut Report) {
         let mut disabled = Vec::new();
         for topic in image.topics().filter(|topic| !is_internal(&topic.name)) {
-            if is_copy_disabled(&self.shell, image, &topic.name) {
+            if is_copy_disabled(&self.backups, image, &topic.name) {
                 disabled.push(topic.name.clone());
                 continue;
             }
@@ -105,7 +107,7 @@ impl Restore {
             });
         }
         report.warn_about("no_backup", "These have remote.log.copy.disable=true, and get no backup", disabled);
-        if self.shell.node.remote_config().backup_ms.is_none() {
+        if self.backups.cluster.node().remote_config().backup_ms.is_none() {
             report.warn("backups_off", "Backups are off, so the bucket has only the old records of tiered topics");
         }
     }

@@ -16,8 +16,6 @@ use highwater_node::peer::backups::{CLUSTER_STATE, TaskKind};
 use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use highwater_services::base::limits::USAGE_WAIT;
-use highwater_services::feature_state::backups::BackupStatus;
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{BACKUP_CHECK, BACKUP_RETRY};
@@ -27,9 +25,11 @@ use super::objects::{
     overdue_ms, state_key,
 };
 use super::report::time;
+use super::service::Backups;
 use super::tasks::{Task, all_partitions};
 use super::times::Reaches;
 use super::{Rejection, bucket_failed, compute, groups, invalid};
+use crate::backup::service::BackupStatus;
 
 /// The pause after a backup is this many times as long as it took to gather the state.
 const PAUSE_FACTOR: u32 = 10;
@@ -70,7 +70,7 @@ enum LastBackup {
 }
 
 /// Runs as long as the node does.
-pub async fn back_up(shell: Arc<Shell>) {
+pub async fn back_up(backups: Arc<Backups>) {
     let mut writer: Option<BackupWriter> = None;
     let mut pause = BACKUP_CHECK;
     let mut last_backup = LastBackup::NotRead;
@@ -78,17 +78,17 @@ pub async fn back_up(shell: Arc<Shell>) {
         sleep(pause).await;
         pause = BACKUP_CHECK;
 
-        let Some((term, interval)) = duty(&shell) else {
-            let is_forgotten = are_backups_forgotten(&shell);
-            let last_ms = if is_forgotten || lacks_controller(&shell) {
-                last_backup.time(&shell).await
+        let Some((term, interval)) = duty(&backups) else {
+            let is_forgotten = are_backups_forgotten(&backups);
+            let last_ms = if is_forgotten || lacks_controller(&backups) {
+                last_backup.time(&backups).await
             } else {
                 last_backup = LastBackup::NotRead;
                 None
             };
             writer = None;
 
-            *shell.backups.status.lock() = match last_ms {
+            *backups.status.lock() = match last_ms {
                 Some(ms) if is_forgotten => BackupStatus {
                     failure: Some(format!("the last backup is of {}", time(ms))),
                     ..BackupStatus::default()
@@ -98,20 +98,20 @@ pub async fn back_up(shell: Arc<Shell>) {
             continue;
         };
         last_backup = LastBackup::NotRead;
-        if shell.backups.status().led_since.is_none() {
-            *shell.backups.status.lock() =
-                BackupStatus { led_since: Some(shell.clock().wall), ..BackupStatus::default() };
+        if backups.status().led_since.is_none() {
+            *backups.status.lock() =
+                BackupStatus { led_since: Some(backups.cluster.clock().wall), ..BackupStatus::default() };
         }
-        let Some(bucket) = owned_bucket(&shell) else {
+        let Some(bucket) = owned_bucket(&backups) else {
             writer = None;
             continue;
         };
 
         writer.take_if(|writer| writer.lineage.term != term || writer.url != bucket.url());
         let writer = writer.get_or_insert_with(|| BackupWriter::new(term, bucket.url()));
-        if let Err(Rejection { message: why, .. }) = writer.serve_tasks(&shell, &*bucket, interval).await {
-            let is_news = shell.backups.status.lock().failure.replace(why.clone()).is_none();
-            if is_news && duty(&shell).is_some_and(|(now, _)| now == term) {
+        if let Err(Rejection { message: why, .. }) = writer.serve_tasks(&backups, &*bucket, interval).await {
+            let is_news = backups.status.lock().failure.replace(why.clone()).is_none();
+            if is_news && duty(&backups).is_some_and(|(now, _)| now == term) {
                 tracing::warn!(reason = why, "failed to back up the cluster's state and groups; trying again");
             }
             pause = BACKUP_RETRY.min(interval);
@@ -128,22 +128,22 @@ fn pause_after(effort: Duration, interval: Duration) -> Duration {
 }
 
 /// Whether this node leads the controller, and `remote.backup.ms` is not given. That is a mistake if the cluster has had backups.
-fn are_backups_forgotten(shell: &Shell) -> bool {
-    let node = &shell.node;
+fn are_backups_forgotten(backups: &Backups) -> bool {
+    let node = backups.cluster.node();
     let is_unset = node.setting_if_set(REMOTE_BACKUP_MS).is_none();
-    is_unset && node.controller().serving().is_some() && owned_bucket(shell).is_some()
+    is_unset && node.controller().serving().is_some() && owned_bucket(backups).is_some()
 }
 
 /// Whether backups are on, and no node makes them. An operator then needs their time most.
-fn lacks_controller(shell: &Shell) -> bool {
-    let node = &shell.node;
+fn lacks_controller(backups: &Backups) -> bool {
+    let node = backups.cluster.node();
     node.remote_config().backup_ms.is_some() && node.controller_node().is_none_or(|node_id| !node.is_alive(node_id))
 }
 
 impl LastBackup {
-    async fn time(&mut self, shell: &Shell) -> Option<i64> {
+    async fn time(&mut self, backups: &Backups) -> Option<i64> {
         if matches!(self, Self::NotRead) {
-            *self = match newest_state(&*shell.buckets.current()?, shell.image().cluster_id).await {
+            *self = match newest_state(&*backups.buckets.current()?, backups.cluster.image().cluster_id).await {
                 Ok(Some(state)) => Self::SavedAt(state.saved_at),
                 Ok(None) | Err(_) => Self::Missing,
             };
@@ -153,17 +153,17 @@ impl LastBackup {
 }
 
 /// Returns the bucket, if this cluster owns its folder there. Only then may a node change objects (tiering rule 8).
-fn owned_bucket(shell: &Shell) -> Option<Arc<dyn Bucket>> {
-    if shell.node.bucket_status().ownership != Ownership::Ours {
+fn owned_bucket(backups: &Backups) -> Option<Arc<dyn Bucket>> {
+    if backups.cluster.node().bucket_status().ownership != Ownership::Ours {
         return None;
     }
-    shell.buckets.current()
+    backups.buckets.current()
 }
 
 /// Returns the controller's term and `remote.backup.ms`, if backups are this node's job.
-fn duty(shell: &Shell) -> Option<(LeaderEpoch, Duration)> {
-    let term = shell.node.controller().serving()?.epoch;
-    let interval_ms = shell.node.remote_config().backup_ms?;
+fn duty(backups: &Backups) -> Option<(LeaderEpoch, Duration)> {
+    let term = backups.cluster.node().controller().serving()?.epoch;
+    let interval_ms = backups.cluster.node().remote_config().backup_ms?;
     Some((term, Duration::from_millis(interval_ms)))
 }
 
@@ -185,11 +185,11 @@ impl BackupWriter {
     /// Writes what is due. If an operator waits for a backup, all is.
     async fn serve_tasks(
         &mut self,
-        shell: &Arc<Shell>,
+        backups: &Backups,
         bucket: &dyn Bucket,
         interval: Duration,
     ) -> Result<(), Rejection> {
-        let tasks = shell.node.open_tasks(CLUSTER_STATE, self.lineage.term);
+        let tasks = backups.cluster.node().open_tasks(CLUSTER_STATE, self.lineage.term);
         if !tasks.is_empty() {
             self.completed_at = None;
         }
@@ -199,9 +199,9 @@ impl BackupWriter {
             self.groups = None;
         }
 
-        let written = self.write_if_due(shell, bucket, interval).await;
+        let written = self.write_if_due(backups, bucket, interval).await;
         for task_id in tasks.into_keys() {
-            shell.node.report_task(CLUSTER_STATE, task_id, |report| {
+            backups.cluster.node().report_task(CLUSTER_STATE, task_id, |report| {
                 report.is_done = self.completed_at.is_some();
                 report.obstacle = written.as_ref().err().map(|Rejection { message: why, .. }| why.clone());
             });
@@ -211,11 +211,11 @@ impl BackupWriter {
 
     async fn write_if_due(
         &mut self,
-        shell: &Arc<Shell>,
+        backups: &Backups,
         bucket: &dyn Bucket,
         interval: Duration,
     ) -> Result<(), Rejection> {
-        let image = shell.image();
+        let image = backups.cluster.image();
         let begins_again = self.image.as_ref().is_none_or(|before| {
             before.restore != image.restore || before.bucket.history.number != image.bucket.history.number
         });
@@ -224,76 +224,71 @@ impl BackupWriter {
         }
         // The state of a half restored cluster says so, and its groups mean nothing yet.
         if self.completed_at.is_none_or(|at| at.elapsed() >= interval) && !image.is_restoring() {
-            return self.write_all(shell, bucket, interval).await;
+            return self.write_all(backups, bucket, interval).await;
         }
         if self.image.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &image)) {
-            self.write_state(shell, bucket, image, interval).await?;
+            self.write_state(backups, bucket, image, interval).await?;
         }
         Ok(())
     }
 
-    async fn write_all(
-        &mut self,
-        shell: &Arc<Shell>,
-        bucket: &dyn Bucket,
-        interval: Duration,
-    ) -> Result<(), Rejection> {
+    async fn write_all(&mut self, backups: &Backups, bucket: &dyn Bucket, interval: Duration) -> Result<(), Rejection> {
         let started = Instant::now();
-        let started_at = shell.clock().wall;
-        let image = shell.image();
+        let started_at = backups.cluster.clock().wall;
+        let image = backups.cluster.image();
         let index = Index::list(bucket, image.cluster_id).await.map_err(bucket_failed)?;
-        self.lineage.compare(shell, bucket, &index).await?;
+        self.lineage.compare(backups, bucket, &index).await?;
         self.state.take_if(|last| !index.states.contains(&last.name));
         self.groups.take_if(|last| !index.groups.contains(&last.name));
 
         // Groups come first, so that the state has all their topics, and never ends a restore before they are saved.
-        let silent = self.write_groups(shell, bucket, &image, &index).await.map_err(bucket_failed)?;
-        self.overdue = overdue_topics(shell, &image, interval).await;
+        let silent = self.write_groups(backups, bucket, &image, &index).await.map_err(bucket_failed)?;
+        self.overdue = overdue_topics(backups, &image, interval).await;
 
-        self.update_reaches(shell, &image).await;
-        let newer_image = shell.image();
+        self.update_reaches(backups, &image).await;
+        let newer_image = backups.cluster.image();
         let image = if newer_image.restore == image.restore { newer_image } else { image };
         let key = heartbeat_key(image.cluster_id);
-        let name = self.write_state(shell, bucket, image, interval).await?;
-        let due = self.lineage.find_due(shell, bucket, &index).await?;
+        let name = self.write_state(backups, bucket, image, interval).await?;
+        let due = self.lineage.find_due(backups, bucket, &index).await?;
         let heartbeat = Heartbeat {
             saved_at: started_at.0,
             state: name.to_string(),
             reaches: self.reaches.to_saved(),
-            replaced: self.lineage.saved_waits(shell),
+            replaced: self.lineage.saved_waits(backups),
         };
         objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
 
-        self.lineage.sweep(shell, bucket, due).await?;
+        self.lineage.sweep(backups, bucket, due).await?;
         if silent > 0 {
             return Err(invalid(format!(
                 "{silent} partitions of {OFFSETS_TOPIC} do not answer, so their groups keep older offsets"
             )));
         }
         self.completed_at = Some(started);
-        let mut status = shell.backups.status.lock();
+        let mut status = backups.status.lock();
         status.saved_at = Some(started_at);
         status.failure = None;
         Ok(())
     }
 
-    async fn update_reaches(&mut self, shell: &Shell, image: &Image) {
+    async fn update_reaches(&mut self, backups: &Backups, image: &Image) {
         let task = Task { patience: Duration::ZERO, ..Task::new(TaskKind::Report) };
-        self.reaches.add_reported(&task.run(shell, all_partitions(image)).await);
+        self.reaches.add_reported(&task.run(&backups.cluster, all_partitions(image)).await);
         self.reaches.0.retain(|(topic_id, _), _| image.topic_by_id(*topic_id).is_some());
     }
 
     /// Writes the groups if they have changed. Returns how many coordinators have not answered: their groups stay as they were.
     async fn write_groups(
         &mut self,
-        shell: &Shell,
+        backups: &Backups,
         bucket: &dyn Bucket,
         image: &Image,
         index: &Index,
     ) -> Result<usize, BucketError> {
-        let saved_at = shell.clock().wall.0;
+        let saved_at = backups.cluster.clock().wall.0;
         let run = image.restore.run;
-        let answers = groups::gather(shell, image, &[]).await;
+        let answers = groups::gather(&backups.cluster, image, &[]).await;
         let silent = answers.iter().filter(|answer| answer.is_none()).count();
         let before = match &self.groups {
             _ if silent == 0 => None,
@@ -316,11 +311,11 @@ impl BackupWriter {
         }
 
         // It is taken, because a write that fails may still arrive.
-        let last = self.groups.take().filter(|last| last.is_of_present_history(shell));
+        let last = self.groups.take().filter(|last| last.is_of_present_history(backups));
         self.groups = Some(match last {
             Some(last) if last.object.has_groups_of(&object) => Written { object, ..last },
             _ => {
-                let name = self.lineage.next_name(shell);
+                let name = self.lineage.next_name(backups);
                 Written { name, object: objects::write(bucket, &groups_key(image.cluster_id, name), object).await? }
             }
         });
@@ -330,7 +325,7 @@ impl BackupWriter {
     /// Writes the state if it has changed. Returns the name under which the bucket has it.
     async fn write_state(
         &mut self,
-        shell: &Arc<Shell>,
+        backups: &Backups,
         bucket: &dyn Bucket,
         image: Arc<Image>,
         interval: Duration,
@@ -338,13 +333,13 @@ impl BackupWriter {
         let started = Instant::now();
         let shared = Arc::clone(&image);
         let object = StateObject {
-            saved_at: shell.clock().wall.0,
+            saved_at: backups.cluster.clock().wall.0,
             interval_ms: millis(interval),
             state: compute(move || SavedState::of(&shared)).await,
             overdue: self.overdue.clone(),
-            delete_delay_ms: shell.node.remote_config().delete_delay_ms.cast_signed(),
+            delete_delay_ms: backups.cluster.node().remote_config().delete_delay_ms.cast_signed(),
         };
-        let last = self.state.take().filter(|last| last.is_of_present_history(shell));
+        let last = self.state.take().filter(|last| last.is_of_present_history(backups));
         let mut unchanged = None;
         if let Some(mut last) = last
             && last.object.has_state_of(&object)
@@ -356,7 +351,7 @@ impl BackupWriter {
         let written = match unchanged {
             Some(last) => last,
             None => {
-                let name = self.lineage.next_state_name(shell).await?;
+                let name = self.lineage.next_state_name(backups).await?;
                 let object = objects::write(bucket, &state_key(image.cluster_id, name), object).await;
                 Written { name, object: object.map_err(bucket_failed)? }
             }
@@ -368,8 +363,8 @@ impl BackupWriter {
 }
 
 impl<T> Written<T> {
-    fn is_of_present_history(&self, shell: &Shell) -> bool {
-        self.name.history == shell.image().bucket.history.number
+    fn is_of_present_history(&self, backups: &Backups) -> bool {
+        self.name.history == backups.cluster.image().bucket.history.number
     }
 }
 
@@ -395,9 +390,9 @@ impl StateObject {
 }
 
 /// Returns the ids of the topics of which not every partition has a leader that says that its backup is up to date.
-async fn overdue_topics(shell: &Shell, image: &Image, interval: Duration) -> Vec<Vec<u8>> {
+async fn overdue_topics(backups: &Backups, image: &Image, interval: Duration) -> Vec<Vec<u8>> {
     let mut partitions: Vec<RemotePartition> = Vec::new();
-    if let Ok(Ok(client)) = timeout(USAGE_WAIT, shell.own_client()).await {
+    if let Ok(Ok(client)) = timeout(USAGE_WAIT, backups.cluster.own_client()).await {
         let admin = client.admin();
         let mut calls = Vec::new();
         for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {

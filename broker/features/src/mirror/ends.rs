@@ -11,19 +11,20 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::DescribeMirrorsRequest;
 use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, MirroredPartition};
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{FindingKind, concerns_topics};
-use highwater_services::shell::Shell;
 
 use super::Source;
 use super::limits::PROMOTION_REPORT_WAIT;
+use crate::mirror::findings::{FindingKind, concerns_topics};
+use crate::mirror::service::Mirrors;
 
 /// A map by topic name and partition.
 pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
 
 /// Returns what each node that answers says about a mirror.
-async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMirror>, String> {
-    let client = shell.own_client().await?;
-    let nodes: Vec<i32> = shell.image().brokers.keys().copied().filter(|node| shell.node.is_alive(*node)).collect();
+async fn descriptions(mirrors: &Mirrors, mirror: &Mirror) -> Result<Vec<DescribedMirror>, String> {
+    let client = mirrors.cluster.own_client().await?;
+    let nodes: Vec<i32> =
+        mirrors.cluster.image().brokers.keys().copied().filter(|node| mirrors.cluster.node().is_alive(*node)).collect();
 
     let mut calls = Vec::new();
     for node in nodes {
@@ -42,9 +43,9 @@ async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMir
 }
 
 /// Fails if the mirror's last sync passes could not copy a resource that these topics need.
-pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[String]) -> Result<(), String> {
+pub(super) async fn check_findings(mirrors: &Mirrors, mirror: &Mirror, topics: &[String]) -> Result<(), String> {
     // Other nodes send the names of kinds, and a newer release may have more of them.
-    for finding in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.findings) {
+    for finding in descriptions(mirrors, mirror).await?.into_iter().flat_map(|mirror| mirror.findings) {
         let blocks = finding.severity == Severity::Blocking.number() || finding.kind == FindingKind::Source.name();
         let is_relevant = finding.kind != FindingKind::Topic.name() || concerns_topics(&finding.name, topics);
         if blocks && is_relevant {
@@ -55,9 +56,12 @@ pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[Str
 }
 
 /// Returns the mirror status that partition leaders report. Partitions of a node that does not answer are missing.
-pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
+pub(super) async fn local_reports(
+    mirrors: &Mirrors,
+    mirror: &Mirror,
+) -> Result<ByPartition<MirroredPartition>, String> {
     let mut reports = ByPartition::new();
-    for topic in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.topics) {
+    for topic in descriptions(mirrors, mirror).await?.into_iter().flat_map(|mirror| mirror.topics) {
         for report in topic.partitions {
             reports.insert((topic.name.clone(), report.partition), report);
         }
@@ -95,9 +99,13 @@ pub(super) async fn source_ends(
 }
 
 /// Returns the topics of the source that the mirror selects, and has not created.
-pub(super) async fn uncopied_topics(shell: &Shell, source: &Source, mirror: &Mirror) -> Result<Vec<String>, String> {
+pub(super) async fn uncopied_topics(
+    mirrors: &Mirrors,
+    source: &Source,
+    mirror: &Mirror,
+) -> Result<Vec<String>, String> {
     let (metadata, _) = embedded::metadata(&source.client().await?, None).await.map_err(|error| error.to_string())?;
-    let image: &Image = &shell.image();
+    let image: &Image = &mirrors.cluster.image();
     let mut names: Vec<String> = metadata.topics.into_keys().collect();
     names.retain(|name| source.settings.wants_topic(name) && !image.mirrors.has_had(&mirror.name, name));
     names.sort();

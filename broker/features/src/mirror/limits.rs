@@ -71,3 +71,16 @@ pub(super) const PROMOTION_REGISTRY_WAIT: Duration = Duration::from_secs(60);
 pub(super) const MIRROR_FAILED_BYTES: i32 = 128 * 1024;
 /// The length to which the source shortens the reason of each failed record.
 pub(super) const MIRROR_REASON_CHARACTERS: usize = 256;
+/// How many past end offsets of the source, with their times, a mirrored partition keeps to compute its lag.
+pub(super) const MIRROR_LAG_SAMPLES: usize = 64;
+/// Maximum length of a mirrored partition's error message, in characters.
+pub(super) const MIRROR_ERROR_CHARACTERS: usize = 1000;
+/// Maximum number of concurrent requests in a mirror's sync pass, and of concurrent lookups of unknown schemas.
+pub(super) const MIRROR_STATE_REQUESTS: usize = 8;
+/// The time between paced requests to the registry of a mirror's source. Confluent Cloud allows 75 a second, for all clients
+/// together.
+pub(super) const MIRROR_REGISTRY_INTERVAL: Duration = Duration::from_millis(25);
+/// How many of a mirror's findings of one severity and kind are listed.
+pub(super) const MIRROR_FINDINGS: usize = 100;
+/// Maximum size of a finding's name and of its message.
+pub(super) const MIRROR_FINDING_BYTES: usize = 4096;

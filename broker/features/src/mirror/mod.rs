@@ -7,9 +7,13 @@
 
 mod ends;
 mod filter;
+pub mod findings;
+mod last_passes;
 mod limits;
+mod progress;
 pub mod promotion;
 mod records;
+mod service;
 pub mod settings;
 mod source;
 pub mod state;
@@ -24,12 +28,12 @@ use highwater_core::typed_request::TypedRequest;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::CreateTopicsResponse;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::OwnChanges;
-use highwater_services::shell::Shell;
 
 pub use self::records::copy_records;
+pub(crate) use self::service::MirrorServices;
+pub use self::service::{Mirrors, REGISTRY, SOURCE};
 pub use self::source::Source;
 
 /// The prefix of a mirror's client id. If the source is Highwater, it then sends batches exactly as it stores them.
@@ -38,19 +42,22 @@ pub const CLIENT_ID_PREFIX: &str = "highwater-mirror-";
 /// Asks the controller to change a mirror. Completes once this node's image includes the result. An action that copies
 /// topics gets a result for each of them.
 pub async fn edit(
-    shell: &Arc<Shell>,
+    mirrors: &Arc<Mirrors>,
     mirror: &Mirror,
     action: Action,
 ) -> Result<Option<CreateTopicsResponse>, Rejection> {
-    let request = requests::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));
+    let request =
+        requests::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(mirrors.cluster.node().static_config()));
     let request = request.erase();
     let client = format!("mirror:{}", mirror.name);
-    let audited =
-        OwnChanges::new(&shell.audit, &client, ApiKey::AlterMirrors, shell.image().summarize(request.as_any()));
+    let audited = OwnChanges::new(
+        mirrors.security.audit(),
+        &client,
+        ApiKey::AlterMirrors,
+        mirrors.cluster.image().summarize(request.as_any()),
+    );
 
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = mirrors.cluster.act(|actions| mirrors.cluster.ask_controller(request, CONTROLLER_WAIT, actions));
     match reply.await.inspect(|reply| audited.finish(reply)) {
         Ok(reply) => reply,
         Err(why) => Err(Rejection::new(

@@ -14,21 +14,21 @@ use highwater_protocol::message::alter_mirrors_response::PartitionEnd;
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::CopyState;
 use highwater_services::base::limits::CONTROLLER_CHECK;
-use highwater_services::feature_state::limits::MIRROR_ERROR_CHARACTERS;
-use highwater_services::feature_state::mirrors::last_passes::{PassState, Standstill};
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
 use super::limits::{PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_REGISTRY_WAIT, PROMOTION_WAIT};
 use super::{Rejection, Source, edit, state};
+use crate::mirror::last_passes::{PassState, Standstill};
+use crate::mirror::limits::MIRROR_ERROR_CHARACTERS;
+use crate::mirror::service::Mirrors;
 
 /// The error that says that a later attempt may succeed.
 const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
 
 /// One attempt to promote mirrored topics, so that they accept writes.
 pub struct Attempt<'a> {
-    pub shell: &'a Arc<Shell>,
+    pub mirrors: &'a Arc<Mirrors>,
     pub mirror: &'a Mirror,
     /// The topics to promote. An empty list stands for the whole mirror.
     pub topics: &'a [String],
@@ -42,9 +42,9 @@ impl Attempt<'_> {
     /// offsets again.
     pub async fn planned(&mut self) -> Result<(), Rejection> {
         let source =
-            Source::new(self.shell, self.mirror).map_err(|why| Rejection::new(ErrorCode::InvalidConfig, why))?;
-        let has_started =
-            self.copied_topics(&self.shell.image())?.is_empty() && (self.mirror.is_promoted || !self.topics.is_empty());
+            Source::new(self.mirrors, self.mirror).map_err(|why| Rejection::new(ErrorCode::InvalidConfig, why))?;
+        let has_started = self.copied_topics(&self.mirrors.cluster.image())?.is_empty()
+            && (self.mirror.is_promoted || !self.topics.is_empty());
         if !has_started {
             // Nothing may be promoted once the client has given up.
             let Ok(checked) = timeout(PROMOTION_CHECK_TIME, self.wait_for_standstill(&source)).await else {
@@ -74,12 +74,12 @@ impl Attempt<'_> {
     /// Runs a forced promotion: promotes the topics as they are, without the source. Returns the source's last known
     /// end offsets.
     pub async fn forced(&mut self) -> Result<(), Rejection> {
-        let reports = local_reports(self.shell, self.mirror).await.unwrap_or_default();
-        let promotion = self.promotion(&self.shell.image())?;
+        let reports = local_reports(self.mirrors, self.mirror).await.unwrap_or_default();
+        let promotion = self.promotion(&self.mirrors.cluster.image())?;
         self.begin(promotion).await?;
 
         let mut ends = if self.is_dry_run {
-            self.partitions(&self.shell.image(), |_| true)?
+            self.partitions(&self.mirrors.cluster.image(), |_| true)?
         } else {
             self.wait_until_promoted().await?
         };
@@ -99,7 +99,7 @@ impl Attempt<'_> {
     /// Waits until the source gets no new records and all are copied, and returns the promotion of that state. The
     /// controller rejects it if the mirror has copied more since.
     async fn wait_for_standstill(&mut self, source: &Source) -> Result<Promotion, Rejection> {
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let copied = self.copied_topics(&image)?;
         if let Some(topic) = copied.iter().find(|topic| self.mirror.is_paused || topic.phase() == Phase::Paused) {
             let advice =
@@ -111,23 +111,23 @@ impl Attempt<'_> {
         }
 
         let prepared = if self.is_dry_run {
-            check_findings(self.shell, self.mirror, self.topics).await
+            check_findings(self.mirrors, self.mirror, self.topics).await
         } else {
-            state::copy_topics(self.shell, self.mirror, source, self.topics).await
+            state::copy_topics(self.mirrors, self.mirror, source, self.topics).await
         };
         prepared.map_err(|why| Rejection::new(NOT_YET, why))?;
-        let before = self.check_complete(source, &self.shell.image(), None).await?;
+        let before = self.check_complete(source, &self.mirrors.cluster.image(), None).await?;
 
         sleep(PROMOTION_QUIET).await;
         if !self.is_dry_run {
             self.copy_schemas(&before).await?;
-            state::copy_now(self.shell, self.mirror, source, self.topics)
+            state::copy_now(self.mirrors, self.mirror, source, self.topics)
                 .await
                 .map_err(|why| Rejection::new(NOT_YET, why))?;
         }
 
         // The controller gets the topics and partitions of the very image that was checked (mirror rule 8).
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         self.check_complete(source, &image, Some(&before)).await?;
         self.promotion(&image)
     }
@@ -137,8 +137,8 @@ impl Attempt<'_> {
             revision: self.mirror.revision,
             source_ends: ends.values().map(|end| end.source_end).collect(),
         };
-        let pass = state::copy_schemas(Arc::clone(self.shell), self.mirror.clone());
-        match self.shell.mirrors.last_passes.wait(self.mirror.uuid(), standstill, PROMOTION_REGISTRY_WAIT, pass).await {
+        let pass = state::copy_schemas(Arc::clone(self.mirrors), self.mirror.clone());
+        match self.mirrors.last_passes.wait(self.mirror.uuid(), standstill, PROMOTION_REGISTRY_WAIT, pass).await {
             PassState::Done => Ok(()),
             PassState::Running => Err(Rejection::new(NOT_YET, READS_REGISTRY.to_owned())),
             PassState::Failed(why) => Err(Rejection::new(NOT_YET, why)),
@@ -153,7 +153,7 @@ impl Attempt<'_> {
         image: &Image,
         before: Option<&ByPartition<PartitionEnd>>,
     ) -> Result<ByPartition<PartitionEnd>, Rejection> {
-        let reports = local_reports(self.shell, self.mirror).await.map_err(|why| Rejection::new(NOT_YET, why))?;
+        let reports = local_reports(self.mirrors, self.mirror).await.map_err(|why| Rejection::new(NOT_YET, why))?;
         let mut ends = self.partitions(image, MirroredTopic::is_copied)?;
         self.add_source_ends(source, &mut ends).await.map_err(|why| Rejection::new(NOT_YET, why))?;
 
@@ -185,8 +185,8 @@ impl Attempt<'_> {
         let mut topics: Vec<String> =
             ends.keys().filter(|(_, partition)| *partition == 0).map(|(topic, _)| topic.clone()).collect();
         let unreadable = |why: String| format!("cannot read the source: {why:.MIRROR_ERROR_CHARACTERS$}");
-        if self.is_final(&self.shell.image()) {
-            topics.extend(uncopied_topics(self.shell, source, self.mirror).await.map_err(unreadable)?);
+        if self.is_final(&self.mirrors.cluster.image()) {
+            topics.extend(uncopied_topics(self.mirrors, source, self.mirror).await.map_err(unreadable)?);
         }
         for (key, source_end) in source_ends(source, &topics).await.map_err(unreadable)? {
             let end = ends.entry(key).or_insert_with_key(|(topic, partition)| partition_end(topic, *partition, 0));
@@ -201,9 +201,10 @@ impl Attempt<'_> {
     async fn begin(&self, promotion: Promotion) -> Result<(), Rejection> {
         let action = Action::Promote(promotion);
         if self.is_dry_run {
-            return Edit::new(self.mirror, action).check(&self.shell.image(), self.shell.node.static_config());
+            return Edit::new(self.mirror, action)
+                .check(&self.mirrors.cluster.image(), self.mirrors.cluster.node().static_config());
         }
-        edit(self.shell, self.mirror, action).await?;
+        edit(self.mirrors, self.mirror, action).await?;
         Ok(())
     }
 
@@ -211,7 +212,7 @@ impl Attempt<'_> {
     async fn wait_until_promoted(&mut self) -> Result<ByPartition<PartitionEnd>, Rejection> {
         let deadline = Instant::now() + PROMOTION_WAIT;
         loop {
-            let image = self.shell.image();
+            let image = self.mirrors.cluster.image();
             let unfinished = self.partitions(&image, |topic| topic.phase() != Phase::Promoted)?;
             if unfinished.is_empty() {
                 return self.partitions(&image, |_| true);

@@ -4,9 +4,9 @@ use highwater_core::config::Settings;
 use highwater_core::controller::mirrors::{Mirror, USER_GROUPS};
 use highwater_protocol::message::alter_mirrors_request::AlteredMirrorSetting;
 use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
-use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
 
 use super::filter::Filter;
+use crate::mirror::service::{REGISTRY, SOURCE};
 
 /// The name prefixes of topics that brokers and their tools keep for themselves. Those of applications may begin with
 /// `__`, too, as the offsets of Connect often do.

@@ -9,14 +9,14 @@ use highwater_common::source_token;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{AddressCheck, SystemNetwork, allowed_addresses};
 use highwater_services::config::address;
-use highwater_services::feature_state::mirrors::{REGISTRY, SOURCE};
 use highwater_services::outgoing::Guard;
-use highwater_services::shell::Shell;
 use tokio::sync::OnceCell;
 
 use super::CLIENT_ID_PREFIX;
 use super::settings::{MirrorSettings, properties};
 use super::token::add_login;
+use crate::mirror::service::Mirrors;
+use crate::mirror::service::{REGISTRY, SOURCE};
 
 /// The clients for a mirror's source cluster and registry, for one revision of the mirror.
 pub struct Source {
@@ -28,9 +28,10 @@ pub struct Source {
 
 impl Source {
     /// Checks the settings, and connects to nothing yet. A mirror without a cluster id accepts any cluster.
-    pub fn new(shell: &Shell, mirror: &Mirror) -> Result<Self, String> {
-        let (builder, guards) = add_login(shell, mirror, builder(mirror)?).map_err(|why| format!("{SOURCE}: {why}"))?;
-        let registry = mirror.settings.get(REGISTRY).map(|urls| registry(shell, mirror, urls));
+    pub fn new(mirrors: &Mirrors, mirror: &Mirror) -> Result<Self, String> {
+        let (builder, guards) =
+            add_login(mirrors, mirror, builder(mirror)?).map_err(|why| format!("{SOURCE}: {why}"))?;
+        let registry = mirror.settings.get(REGISTRY).map(|urls| registry(mirrors, mirror, urls));
         Ok(Self {
             settings: MirrorSettings::parse(&mirror.settings)?,
             builder: builder.gate(gate(guards, mirror)),
@@ -73,9 +74,9 @@ fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
     Ok(builder)
 }
 
-fn registry(shell: &Shell, mirror: &Mirror, urls: &str) -> Result<Registry, RegistryError> {
-    let pace = shell.mirrors.pace(&shell.image(), urls);
-    let gate = gate(vec![Arc::clone(&shell.mirrors.guard)], mirror);
+fn registry(mirrors: &Mirrors, mirror: &Mirror, urls: &str) -> Result<Registry, RegistryError> {
+    let pace = mirrors.pace(&mirrors.cluster.image(), urls);
+    let gate = gate(vec![Arc::clone(&mirrors.guard)], mirror);
     let mut builder = Registry::builder(urls)?.retries(1).pace(pace).gate(gate);
     for (key, value) in properties(mirror, REGISTRY) {
         builder = builder.set(key, value)?;

@@ -10,19 +10,19 @@ use highwater_core::config::tiering::BucketCredentials;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_http::{Authorities, HttpClient, SystemNetwork};
 use highwater_services::config::MIRROR_IAM_HOSTS;
-use highwater_services::feature_state::mirrors::SOURCE;
 use highwater_services::outgoing::Guard;
-use highwater_services::shell::Shell;
 
 use super::settings::properties;
+use crate::mirror::service::Mirrors;
+use crate::mirror::service::SOURCE;
 
 /// Adds the login, if the mirror has one with a token. Returns the guards that each connection to a broker has to pass.
 pub(super) fn add_login(
-    shell: &Shell,
+    mirrors: &Mirrors,
     mirror: &Mirror,
     builder: ClientBuilder,
 ) -> Result<(ClientBuilder, Vec<Arc<Guard>>), String> {
-    let mut guards = vec![Arc::clone(&shell.mirrors.guard)];
+    let mut guards = vec![Arc::clone(&mirrors.guard)];
     let Some(token) = SourceToken::of_properties(|name| property(mirror, name))? else { return Ok((builder, guards)) };
 
     let has_other_mechanism =
@@ -31,29 +31,29 @@ pub(super) fn add_login(
         return Err("it has settings for a password and for a token: remove one of them".to_owned());
     }
     if let SourceToken::Iam { .. } = token {
-        check_way_of_iam(shell, mirror, &builder)?;
-        guards.push(Arc::clone(&shell.mirrors.iam_guard));
+        check_way_of_iam(mirrors, mirror, &builder)?;
+        guards.push(Arc::clone(&mirrors.iam_guard));
     }
 
-    let http = HttpClient::new(Arc::new(SystemNetwork), Some(shell.mirrors.guard.clone()), authorities(mirror));
-    let credentials = match shell.node.setting(REMOTE_CREDENTIALS) {
+    let http = HttpClient::new(Arc::new(SystemNetwork), Some(mirrors.guard.clone()), authorities(mirror));
+    let credentials = match mirrors.cluster.node().setting(REMOTE_CREDENTIALS) {
         BucketCredentials::Instance => Credentials::Instance,
         BucketCredentials::Environment => Credentials::Variables,
     };
-    let login = token.into_login(http, credentials, User::Node, shell.config.https_proxy.clone())?;
+    let login = token.into_login(http, credentials, User::Node, mirrors.config.https_proxy.clone())?;
     Ok((builder.sasl(login), guards))
 }
 
 /// Checks that a mirror may send AWS IAM tokens: over verified TLS, and only to listed hosts. Such a token has the
 /// node's own permissions at every cluster of its region.
-fn check_way_of_iam(shell: &Shell, mirror: &Mirror, builder: &ClientBuilder) -> Result<(), String> {
+fn check_way_of_iam(mirrors: &Mirrors, mirror: &Mirror, builder: &ClientBuilder) -> Result<(), String> {
     let algorithm = property(mirror, "ssl.endpoint.identification.algorithm");
     if !builder.has_tls() || algorithm.is_some_and(|name| !name.eq_ignore_ascii_case("https")) {
         return Err("IAM needs TLS that checks the host's name: set source.security.protocol to sasl_ssl, and remove \
                     source.ssl.endpoint.identification.algorithm"
             .to_owned());
     }
-    if shell.mirrors.iam_guard.allowed.is_empty() {
+    if mirrors.iam_guard.allowed.is_empty() {
         return Err(format!(
             "the nodes send tokens for IAM to no host: name the brokers in {MIRROR_IAM_HOSTS} on each node, and restart it"
         ));

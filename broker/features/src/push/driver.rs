@@ -12,7 +12,6 @@ use highwater_core::queue::{LockId, LockedRange, QueueError, Settlement, Verdict
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::subscription::DeliveryState;
 use highwater_services::base::sharing::Permit;
-use highwater_services::feature_state::deliveries::RecordOutcome;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause};
@@ -24,6 +23,7 @@ use super::limits::{
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
 use super::request::{Attempted, PushAttempt, gone};
+use crate::push::deliveries::RecordOutcome;
 
 /// Why a record has failed that a partial answer names.
 const NAMED_AS_FAILED: &str = "the endpoint named it as failed";
@@ -509,6 +509,6 @@ impl<'a> Driver<'a> {
 }
 
 fn time(source: HeldQueue<'_>) -> Time {
-    let clock = source.shell.clock();
+    let clock = source.push.cluster.clock();
     Time { now: clock.now.0.cast_signed(), wall: clock.earliest().0 }
 }

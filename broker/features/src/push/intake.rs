@@ -15,18 +15,18 @@ use highwater_protocol::records::record::Record;
 use highwater_protocol::records::stream::RecordStream;
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::queue::{self, Queue};
-use highwater_services::shell::Shell;
 
 use super::limits::{PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES, PUSH_SHARED_BATCH_BYTES};
 use super::payload::Payload;
 use super::plan::{CLIENT_ID, Plan};
+use super::service::Push;
 use crate::record_schemas::limits::DECODING_BYTES;
 use crate::record_schemas::{Decoder, SchemaIds, reserve_for_json};
 
 /// The queue of one partition, as one holder uses it.
 #[derive(Clone, Copy)]
 pub(super) struct HeldQueue<'a> {
-    pub(super) shell: &'a Arc<Shell>,
+    pub(super) push: &'a Arc<Push>,
     pub(super) plan: &'a Arc<Plan>,
     pub(super) partition: i32,
     pub(super) queue: &'a Queue,
@@ -83,7 +83,7 @@ impl HeldQueue<'_> {
         let limits =
             Limits { max_records, max_bytes, mode: Mode::Driver, lock: LockTime::Unlimited, has_others: false };
         let queue::Found::Records(taken) = self.queue.take(self.holder, limits, true).await? else { return Ok(None) };
-        if !self.plan.is_in_force(self.shell) {
+        if !self.plan.is_in_force(self.push) {
             return Err(QueueError::new(
                 ErrorCode::InvalidRecordState,
                 "the subscription or its permissions have changed",
@@ -92,7 +92,7 @@ impl HeldQueue<'_> {
 
         let offsets: Vec<i64> = taken.ranges.iter().flat_map(|range| range.first..=range.last).collect();
         let count = offsets.len();
-        self.plan.charge(self.shell, taken.records.len());
+        self.plan.charge(self.push, taken.records.len());
         let mut records = self.decode(taken.records, offsets, PUSH_KEPT_BYTES).await?;
         records.resize_with(count, || ReadRecord::Gone);
         Ok(Some(TakenRecords { lock: taken.lock, ranges: taken.ranges, records }))
@@ -101,7 +101,7 @@ impl HeldQueue<'_> {
     /// Waits until the owner is within its quota. Returns how much to read then: what it may read in a second.
     async fn wait_for_quota(self) -> usize {
         loop {
-            match self.plan.charge(self.shell, 0) {
+            match self.plan.charge(self.push, 0) {
                 None => return PUSH_READ_BYTES,
                 // The conversion keeps to the limits of the type.
                 Some((wait, rate)) if wait.is_zero() => return (rate as usize).clamp(1, PUSH_READ_BYTES),
@@ -189,14 +189,14 @@ impl HeldQueue<'_> {
 
     /// Fails without a controller, or if the owner may not read a schema. The task then tries again, and no attempt is counted.
     async fn find_schemas(self, ids: SchemaIds) -> Result<Decoder, QueueError> {
-        let why = match Decoder::new(self.shell, &self.plan.owner, CLIENT_ID, ids).await {
+        let why = match Decoder::new(&self.push.schema_sources, &self.plan.owner, CLIENT_ID, ids).await {
             Err(error) => format!("cannot look up a schema: {}", error.message),
             Ok(decoder) => match decoder.denial() {
                 Some(denial) => format!("its owner may not read a schema: {}", denial.message),
                 None => return Ok(decoder),
             },
         };
-        self.plan.delivery.set_error(self.partition, &why, self.shell.clock().wall.0);
+        self.plan.delivery.set_error(self.partition, &why, self.push.cluster.clock().wall.0);
         Err(QueueError::new(ErrorCode::InvalidRecordState, why))
     }
 }

@@ -11,6 +11,7 @@ mod answer;
 mod cloud_event;
 mod limits;
 
+pub mod deliveries;
 mod driver;
 mod intake;
 mod lanes;
@@ -18,9 +19,11 @@ mod pacing;
 mod payload;
 mod plan;
 mod request;
+mod service;
 mod supervisor;
 mod task;
 
+pub use self::service::Push;
 pub use self::supervisor::supervise;
 
 /// The header that names the cluster from which a request comes. That cluster's HTTP ports reject it.

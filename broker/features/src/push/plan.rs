@@ -14,13 +14,13 @@ use highwater_protocol::api::ApiKey;
 use highwater_services::base::budget::Budget;
 use highwater_services::base::heavy_tasks::HeavyTasks;
 use highwater_services::base::sharing::{CallerId, Hold, Pool};
-use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_WAITING_BYTES};
+use super::service::Push;
+use crate::push::deliveries::TopicDelivery;
 
 /// The client id of all subscriptions, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "push";
@@ -81,31 +81,31 @@ impl Resources {
 
 impl Plan {
     /// Whether the newest image still lets the plan's records out. The supervisor hears of a change a moment later than clients.
-    pub(super) fn is_in_force(&self, shell: &Shell) -> bool {
-        let image = shell.image();
+    pub(super) fn is_in_force(&self, push: &Push) -> bool {
+        let image = push.cluster.image();
         let own = &self.subscription;
         let Some(newest) = image.subscription(&own.name) else { return false };
         newest.id == own.id
             && newest.revision == own.revision
-            && self.may_read(shell, &image, Resource::Topic(&self.topic))
-            && self.may_read(shell, &image, Resource::Group(&own.name))
+            && self.may_read(push, &image, Resource::Topic(&self.topic))
+            && self.may_read(push, &image, Resource::Group(&own.name))
     }
 
-    fn may_read(&self, shell: &Shell, image: &Image, resource: Resource<'_>) -> bool {
-        let access = shell.authorizer.decide(image, &self.owner, Operation::Read, resource.kind(), resource.name());
+    fn may_read(&self, push: &Push, image: &Image, resource: Resource<'_>) -> bool {
+        let access =
+            push.security.authorizer().decide(image, &self.owner, Operation::Read, resource.kind(), resource.name());
         access == Access::Allowed
     }
 
     /// Charges the owner for bytes that were read. If it has a quota, returns for how long it has to wait, and its rate.
-    pub(super) fn charge(&self, shell: &Shell, bytes: usize) -> Option<(Duration, f64)> {
-        let quotas = &shell.image().security.quotas;
+    pub(super) fn charge(&self, push: &Push, bytes: usize) -> Option<(Duration, f64)> {
         let client = (self.owner.user(), CLIENT_ID);
-        shell.meters.charge_client(quotas, client, QuotaKey::ConsumerByteRate, bytes as f64, shell.clocks.uptime())
+        push.limits.charge_client(client, QuotaKey::ConsumerByteRate, bytes as f64)
     }
 }
 
 /// Returns why a subscription may not deliver a topic, if there is a reason. The audit log gets the lines of a ShareFetch.
-pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription, topic: &str) -> Option<String> {
+pub(super) fn obstacle(push: &Push, image: &Image, subscription: &Subscription, topic: &str) -> Option<String> {
     let settings = match &subscription.settings {
         Ok(settings) => settings,
         Err(why) => return Some(format!("this release cannot use the settings: {why}")),
@@ -123,7 +123,7 @@ pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription
     }
 
     for (operation, resource) in rights {
-        if requester.require(&shell.authorizer, &shell.audit, image, operation, resource).is_err() {
+        if requester.require(push.security.authorizer(), push.security.audit(), image, operation, resource).is_err() {
             return Some(format!(
                 "its owner lacks a permission. Grant it again, or take the subscription over with `highwater subscription alter`: {}",
                 explain_denial(owner.user(), operation, resource.kind(), resource.name())

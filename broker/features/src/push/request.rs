@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use highwater_core::queue::{Generation, QueueError};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::sharing::Permit;
-use highwater_services::feature_state::deliveries::RequestOutcome;
 use tokio::sync::watch;
 
 use super::answer::{Answer, Cause, SentRecords};
@@ -13,6 +12,7 @@ use super::intake::{HeldQueue, ReadRecord};
 use super::lanes::LaneBatch;
 use super::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
 use super::payload::{Message, Payload};
+use crate::push::deliveries::RequestOutcome;
 
 /// A batch on its way.
 pub(super) struct PushAttempt<'a> {
@@ -53,8 +53,8 @@ impl PushAttempt<'_> {
             following.clear();
         }
 
-        let HeldQueue { shell, plan, partition, .. } = self.source;
-        let _descriptor = match shell.budget.tunnel().await {
+        let HeldQueue { push, plan, partition, .. } = self.source;
+        let _descriptor = match push.limits.budget().tunnel().await {
             Ok(descriptor) => descriptor,
             Err(limit) => {
                 return Ok(Some(Answer::Unavailable {
@@ -68,13 +68,13 @@ impl PushAttempt<'_> {
         let payloads = records.iter_mut().map(|record| record.payload.take().expect("all were read")).collect();
         let attempt = records[0].attempts.saturating_add(1);
         let message = Message { partition, generation: self.generation, offsets: &offsets, payloads, attempt };
-        let request = message.into_request(plan, shell.clock().best_guess().0);
+        let request = message.into_request(plan, push.cluster.clock().best_guess().0);
 
         let started = Instant::now();
         let within = Duration::from_millis(plan.settings.timeout_ms.unsigned_abs());
-        let response = shell.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
+        let response = push.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
         let sent = SentRecords { is_partial: plan.settings.is_partial, partition, offsets: &offsets };
-        let answer = Answer::of(response, &sent, shell.clock().best_guess().0);
+        let answer = Answer::of(response, &sent, push.cluster.clock().best_guess().0);
         let outcome = match answer {
             Answer::Done => RequestOutcome::Done,
             Answer::Partial { .. } => RequestOutcome::Partial,

@@ -8,33 +8,33 @@ use highwater_core::controller::subscriptions::Subscription;
 use highwater_node::Node;
 use highwater_services::base::owned_task::OwnedTask;
 use highwater_services::base::sharing::CallerId;
-use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::limits::PUSH_RECONCILE_PAUSE;
 use super::plan::{Instruction, Plan, Resources, obstacle};
+use super::service::Push;
 use super::task;
+use crate::push::deliveries::TopicDelivery;
 
 /// The partitions that this node leads, by topic id.
 type Led = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// Starts and ends tasks as the image and the leaders change. All of them end when this future is dropped.
-pub async fn supervise(shell: Arc<Shell>) {
-    let mut supervisor = PushSupervisor::new(Arc::clone(&shell));
+pub async fn supervise(push: Arc<Push>) {
+    let mut supervisor = PushSupervisor::new(Arc::clone(&push));
     loop {
-        let image = shell.image();
+        let image = push.cluster.image();
         let topics = subscribed_topics(&image);
-        let led = led_partitions(&shell.node, &topics);
+        let led = led_partitions(push.cluster.node(), &topics);
         supervisor.reconcile(&image, &led);
         drop(image);
 
         tokio::time::sleep(PUSH_RECONCILE_PAUSE).await;
         tokio::select! {
-            () = shell.notifiers.subscriptions.notified() => {}
-            () = shell.node.when(move |node| led_partitions(node, &topics) != led) => {}
+            () = push.cluster.notifiers().subscriptions.notified() => {}
+            () = push.cluster.node().when(move |node| led_partitions(node, &topics) != led) => {}
         }
     }
 }
@@ -64,7 +64,7 @@ fn led_partitions(node: &Node, topics: &BTreeMap<Uuid, i32>) -> Led {
 }
 
 struct PushSupervisor {
-    shell: Arc<Shell>,
+    push: Arc<Push>,
     resources: Arc<Resources>,
     /// By the ids of subscription and topic, from the first partition that this node leads.
     topics: BTreeMap<(Uuid, Uuid), TopicTasks>,
@@ -90,8 +90,8 @@ struct CheckedVersions {
 }
 
 impl PushSupervisor {
-    fn new(shell: Arc<Shell>) -> Self {
-        Self { resources: Arc::new(Resources::new(&shell.budget)), shell, topics: BTreeMap::new() }
+    fn new(push: Arc<Push>) -> Self {
+        Self { resources: Arc::new(Resources::new(push.limits.budget())), push, topics: BTreeMap::new() }
     }
 
     fn reconcile(&mut self, image: &Image, led: &Led) {
@@ -104,9 +104,9 @@ impl PushSupervisor {
                     continue;
                 }
                 let resources = Arc::clone(&self.resources);
-                let tasks = self.topics.entry(key).or_insert_with(|| TopicTasks::new(&self.shell, subscription, topic));
-                tasks.instruct(&self.shell, image, subscription, topic, resources);
-                tasks.run_for(&self.shell, partitions);
+                let tasks = self.topics.entry(key).or_insert_with(|| TopicTasks::new(&self.push, subscription, topic));
+                tasks.instruct(&self.push, image, subscription, topic, resources);
+                tasks.run_for(&self.push, partitions);
             }
         }
     }
@@ -116,7 +116,7 @@ impl PushSupervisor {
             let is_subscribed = image.subscription(name).is_some_and(|now| now.id == *id && now.topics.contains(topic));
             let stays = is_subscribed && image.topic_by_id(*topic_id).is_some();
             if !stays {
-                self.shell.deliveries.remove(name, topic);
+                self.push.deliveries.remove(name, topic);
             }
             stays
         });
@@ -124,11 +124,11 @@ impl PushSupervisor {
 }
 
 impl TopicTasks {
-    fn new(shell: &Shell, subscription: &Subscription, topic: &Topic) -> Self {
+    fn new(push: &Push, subscription: &Subscription, topic: &Topic) -> Self {
         Self {
             subscription_name: subscription.name.clone(),
             topic_name: topic.name.clone(),
-            delivery: shell.deliveries.open(&subscription.name, &topic.name),
+            delivery: push.deliveries.open(&subscription.name, &topic.name),
             instructions: watch::Sender::new(Instruction::Pause),
             checked: None,
             tasks: BTreeMap::new(),
@@ -138,7 +138,7 @@ impl TopicTasks {
     /// Gives the tasks a new instruction, if the subscription or what its owner may do has changed.
     fn instruct(
         &mut self,
-        shell: &Shell,
+        push: &Push,
         image: &Image,
         subscription: &Arc<Subscription>,
         topic: &Topic,
@@ -157,7 +157,7 @@ impl TopicTasks {
             self.instructions.send_replace(Instruction::Pause);
             return;
         }
-        if let Some(obstacle) = obstacle(shell, image, subscription, &topic.name) {
+        if let Some(obstacle) = obstacle(push, image, subscription, &topic.name) {
             self.instructions.send_replace(Instruction::Stop(obstacle));
             return;
         }
@@ -188,15 +188,15 @@ impl TopicTasks {
     }
 
     /// Leaves one task for each of these partitions.
-    fn run_for(&mut self, shell: &Arc<Shell>, partitions: &BTreeSet<i32>) {
+    fn run_for(&mut self, push: &Arc<Push>, partitions: &BTreeSet<i32>) {
         for (partition, _) in self.tasks.extract_if(.., |partition, _| !partitions.contains(partition)) {
             self.delivery.remove_partition(partition);
         }
         for &partition in partitions {
             self.tasks.entry(partition).or_insert_with(|| {
-                self.delivery.add_partition(partition, shell.clock().wall.0);
+                self.delivery.add_partition(partition, push.cluster.clock().wall.0);
                 let task =
-                    task::run(Arc::clone(shell), partition, Arc::clone(&self.delivery), self.instructions.subscribe());
+                    task::run(Arc::clone(push), partition, Arc::clone(&self.delivery), self.instructions.subscribe());
                 OwnedTask::spawn(task)
             });
         }

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use highwater_core::queue::{Holder, Origin, QueueError};
 use highwater_protocol::subscription::DeliveryState;
-use highwater_services::feature_state::deliveries::TopicDelivery;
 use highwater_services::queue::Queue;
-use highwater_services::shell::Shell;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
@@ -17,9 +15,11 @@ use super::intake::HeldQueue;
 use super::limits::{PUSH_QUEUE_RETRY_TIME, PUSH_RESTART_BACKOFF};
 use super::pacing::Pacing;
 use super::plan::{Instruction, Plan};
+use super::service::Push;
+use crate::push::deliveries::TopicDelivery;
 
 pub(super) async fn run(
-    shell: Arc<Shell>,
+    push: Arc<Push>,
     partition: i32,
     delivery: Arc<TopicDelivery>,
     mut instructions: watch::Receiver<Instruction>,
@@ -28,13 +28,13 @@ pub(super) async fn run(
     loop {
         let instruction = instructions.borrow_and_update().clone();
         match instruction {
-            Instruction::Pause => delivery.set_state(partition, DeliveryState::Paused, 0, shell.clock().wall.0),
-            Instruction::Stop(why) => show_stopped(&shell, &delivery, partition, &why),
+            Instruction::Pause => delivery.set_state(partition, DeliveryState::Paused, 0, push.cluster.clock().wall.0),
+            Instruction::Stop(why) => show_stopped(&push, &delivery, partition, &why),
             Instruction::Deliver(plan) => {
-                let delivering = deliver(&shell, &plan, partition, is_changed, instructions.clone());
+                let delivering = deliver(&push, &plan, partition, is_changed, instructions.clone());
                 if AssertUnwindSafe(delivering).catch_unwind().await.is_err() {
                     let why = "delivery has failed on a bug: see the node's log, and resume the subscription";
-                    show_stopped(&shell, &delivery, partition, why);
+                    show_stopped(&push, &delivery, partition, why);
                 }
             }
         }
@@ -45,15 +45,15 @@ pub(super) async fn run(
     }
 }
 
-fn show_stopped(shell: &Shell, delivery: &TopicDelivery, partition: i32, why: &str) {
-    let now_ms = shell.clock().wall.0;
+fn show_stopped(push: &Push, delivery: &TopicDelivery, partition: i32, why: &str) {
+    let now_ms = push.cluster.clock().wall.0;
     delivery.set_error(partition, why, now_ms);
     delivery.set_state(partition, DeliveryState::Stopped, 0, now_ms);
 }
 
 /// Delivers records until there is a new instruction. After a change, which may be the cure, no record waits out its back-off.
 async fn deliver(
-    shell: &Arc<Shell>,
+    push: &Arc<Push>,
     plan: &Arc<Plan>,
     partition: i32,
     is_changed: bool,
@@ -67,13 +67,12 @@ async fn deliver(
     loop {
         let started = Instant::now();
         let mut has_worked = false;
-        let opened =
-            Queue::open(&shell.queues, &plan.subscription.name, plan.topic_id, partition, Origin::Subscription);
+        let opened = Queue::open(&push.queues, &plan.subscription.name, plan.topic_id, partition, Origin::Subscription);
         let driven = match opened {
             Ok(queue) => {
                 let queue = queue.for_user(plan.owner.user());
-                let locks = Locks { queue, holder: shell.queues.new_holder() };
-                let source = HeldQueue { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
+                let locks = Locks { queue, holder: push.queues.new_holder() };
+                let source = HeldQueue { push, plan, partition, queue: &locks.queue, holder: locks.holder };
                 let mut driver = Driver::new(source, &mut pacing, skips_backoff, is_stopped);
                 let driven = driver.run(&mut next).await;
                 has_worked = driver.has_taken();
@@ -93,8 +92,8 @@ async fn deliver(
         }
         is_stopped = failing_since.get_or_insert_with(Instant::now).elapsed() >= PUSH_QUEUE_RETRY_TIME;
         if is_stopped {
-            plan.delivery.set_error(partition, &message, shell.clock().wall.0);
-            plan.delivery.set_state(partition, DeliveryState::Stopped, 0, shell.clock().wall.0);
+            plan.delivery.set_error(partition, &message, push.cluster.clock().wall.0);
+            plan.delivery.set_state(partition, DeliveryState::Stopped, 0, push.cluster.clock().wall.0);
         }
 
         if timeout(PUSH_RESTART_BACKOFF.pause(restarts), next.changed()).await.is_ok() {

@@ -14,10 +14,10 @@ use highwater_protocol::records::record::Record;
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError};
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 
 use super::Finder;
 use super::finder::LocatedSchema;
+use super::service::SchemaSources;
 use crate::registry::validation::Framed;
 
 /// The schemas that some records name, by topic.
@@ -43,7 +43,7 @@ impl SchemaIds {
 
 /// Decodes the records whose schemas it was made for. Only the node's cache keeps parsed schemas, because it limits their memory.
 pub struct Decoder {
-    shell: Arc<Shell>,
+    sources: Arc<SchemaSources>,
     schemas: BTreeMap<String, HashMap<SchemaId, Result<LocatedSchema, RegistryError>>>,
     /// The schema ids that are registered under a subject for keys, by topic.
     for_keys: BTreeMap<String, HashSet<SchemaId>>,
@@ -53,7 +53,7 @@ pub struct Decoder {
 impl Decoder {
     /// Looks up the schemas with a user's permissions. Fails only for a transient reason, such as a missing controller.
     pub async fn new(
-        shell: &Arc<Shell>,
+        sources: &Arc<SchemaSources>,
         session: &Arc<Session>,
         client_id: &str,
         ids: SchemaIds,
@@ -61,7 +61,7 @@ impl Decoder {
         let mut schemas = BTreeMap::new();
         let mut for_keys = BTreeMap::new();
         for (topic, ids) in ids.0 {
-            let mut finder = Finder::new(shell, session, client_id, &topic);
+            let mut finder = Finder::new(sources, session, client_id, &topic);
             let mut of_topic = HashMap::new();
             for id in ids {
                 match finder.locate(id).await {
@@ -73,7 +73,7 @@ impl Decoder {
             for_keys.insert(topic.clone(), of_topic.keys().copied().filter(is_for_keys).collect());
             schemas.insert(topic.clone(), of_topic);
         }
-        Ok(Self { shell: Arc::clone(shell), schemas, for_keys, json_bytes: 0 })
+        Ok(Self { sources: Arc::clone(sources), schemas, for_keys, json_bytes: 0 })
     }
 
     /// Returns the error for one of the schemas that the user may not read.
@@ -120,7 +120,7 @@ impl Decoder {
             None => return failed(format!("the schema with {id} was not looked up")),
         };
 
-        let cache = &self.shell.schemas.cache;
+        let cache = self.sources.schemas.cache();
         let schema = match cache.get(&located.definition) {
             Some(schema) => schema,
             None => match cache.parsed(&located.image.registry, &located.definition) {

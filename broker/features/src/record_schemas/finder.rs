@@ -9,8 +9,9 @@ use highwater_protocol::acl::Operation;
 use highwater_schema::frame::SchemaId;
 use highwater_schema::{Schema, has_rules_for_writers};
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 
+use super::service::SchemaSources;
+use crate::mirror::Mirrors;
 use crate::mirror::state::fetch_from_source;
 use crate::registry::{Reader, parsed, unless_stale};
 
@@ -18,6 +19,7 @@ use crate::registry::{Reader, parsed, unless_stale};
 /// it was created.
 pub struct Finder {
     reader: Reader,
+    mirrors: Arc<Mirrors>,
     context: String,
     has_asked: bool,
 }
@@ -50,10 +52,10 @@ impl FoundSchema {
 }
 
 impl Finder {
-    pub fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str, topic: &str) -> Self {
-        let reader = Reader::new(shell, session, client_id);
+    pub fn new(sources: &Arc<SchemaSources>, session: &Arc<Session>, client_id: &str, topic: &str) -> Self {
+        let reader = Reader::new(&sources.schemas, session, client_id);
         let context = SchemaRules::of(reader.image.settings(ResourceType::Topic, topic)).context;
-        Self { reader, context, has_asked: false }
+        Self { reader, mirrors: Arc::clone(&sources.mirrors), context, has_asked: false }
     }
 
     pub async fn by_id(&mut self, schema_id: SchemaId) -> Result<FoundSchema, RegistryError> {
@@ -69,7 +71,7 @@ impl Finder {
             stored = self.stored(schema_id);
         }
         if stored.is_err() {
-            fetch_from_source(&mut self.reader, &self.context, schema_id).await?;
+            fetch_from_source(&self.mirrors, &mut self.reader, &self.context, schema_id).await?;
             stored = self.stored(schema_id);
         }
         unless_stale(self.reader.is_current, stored)

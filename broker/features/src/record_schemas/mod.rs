@@ -6,7 +6,9 @@ mod decoder;
 mod finder;
 mod json_memory;
 pub mod limits;
+mod service;
 
 pub use self::decoder::{Decoder, SchemaIds};
 pub use self::finder::Finder;
 pub use self::json_memory::reserve_for_json;
+pub use self::service::SchemaSources;

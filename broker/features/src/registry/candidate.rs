@@ -5,12 +5,13 @@ use highwater_core::controller::registry::{
 };
 use highwater_schema::limits::SCHEMA_BYTES;
 use highwater_schema::{Checks, Form, Format, Guid, Schema};
-use highwater_services::feature_state::schemas::{invalid_schema, sources};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use uuid::Uuid;
 
 use super::Reader;
 use super::limits::BORROWED_REFERENCES;
+use super::service::invalid_schema;
+use super::sources;
 
 /// The index of the digest of a schema as it is stored.
 const STORED: usize = 0;

@@ -4,9 +4,10 @@ use highwater_core::controller::registry::{Code, Reference, Registry, RegistryEr
 use highwater_protocol::acl::Operation;
 use highwater_schema::limits::PROBLEMS;
 use highwater_schema::{Checks, Format, Policy, Problem, Role, Schema, Steps};
-use highwater_services::feature_state::schemas::{invalid_schema, sources};
 
 use super::candidate::Candidate;
+use super::service::invalid_schema;
+use super::sources;
 use super::{Reader, Submission, no_controller, parse_with};
 
 /// Parsing this many bytes of an old version counts as one step of the comparison.
@@ -41,8 +42,8 @@ pub async fn test(
     }
     reader.require(Operation::Describe, &submission.subject)?;
 
-    let shell = reader.shell.clone();
-    parse_with(&shell, reader.caller_id_for(&submission), move |_| {
+    let schemas = reader.schemas.clone();
+    parse_with(&schemas, reader.caller_id_for(&submission), move |_| {
         let candidate = Candidate::parse_new(&reader, &submission)?;
         compare(&reader, &submission.subject, &candidate, scope)
     })
@@ -97,7 +98,7 @@ fn compare(
         let referenced: usize =
             sources::collect(registry, &definition.references)?.iter().map(|source| source.text.len()).sum();
         steps.take((definition.text.len() + referenced) / BYTES_PER_STEP).map_err(invalid_schema)?;
-        let old = reader.shell.schemas.cache.parsed(registry, definition)?;
+        let old = reader.schemas.cache.parsed(registry, definition)?;
 
         let old_unhidden = with_newest_imports(registry, &old, &definition.text, &definition.references);
 

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use highwater_client::registry::SubjectVersion;
 use highwater_core::controller::registry::{Reference, RegistryError, SubjectName, VersionName};
 use highwater_core::controller::security::NODE_PRINCIPAL;
-use highwater_services::feature_state::schemas::invalid_schema;
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 use serde_json::Value;
 use uuid::Uuid;
 
 use super::candidate::Candidate;
+use super::service::Schemas;
+use super::service::invalid_schema;
 use super::write::Writer;
 use super::{Reader, Submission, contract, parse_with};
 
 /// Returns a writer that acts for the node itself.
-pub(crate) fn writer(shell: &Arc<Shell>) -> Writer {
+pub(crate) fn writer(schemas: &Arc<Schemas>) -> Writer {
     let session = Session::certified(Ipv4Addr::LOCALHOST.into(), NODE_PRINCIPAL.to_owned(), true);
-    Writer { reader: Reader::new(shell, &Arc::new(session), "mirror"), refusal: None }
+    Writer { reader: Reader::new(schemas, &Arc::new(session), "mirror"), refusal: None }
 }
 
 /// Converts a source's version into an import. It may take an id whose schema was permanently deleted here, which
@@ -54,14 +54,14 @@ fn stored_form(json: Option<&Value>, rewrite: fn(&str) -> Result<String, String>
 
 /// Returns a local schema version that uses the id of an imported schema for a different schema.
 pub(crate) async fn has_other_schema(
-    shell: &Arc<Shell>,
+    schemas: &Arc<Schemas>,
     import: &Submission,
 ) -> Result<Option<VersionName>, RegistryError> {
-    let reader = writer(shell).reader;
+    let reader = writer(schemas).reader;
     let stored = import.id.and_then(|id| reader.image.registry.schema(&import.subject.context, id)).cloned();
     let Some(stored) = stored else { return Ok(None) };
     let import = import.clone();
-    parse_with(shell, reader.caller_id_for(&import), move |_| {
+    parse_with(schemas, reader.caller_id_for(&import), move |_| {
         let is_same = Candidate::parse_old(&reader, &import).is_ok_and(|parsed| parsed.matches(&stored.definition));
         Ok(if is_same { None } else { stored.holders().next().cloned() })
     })

@@ -11,3 +11,5 @@ pub(super) const LARGE_SCHEMA_BYTES: usize = 16 << 10;
 pub(super) const SORTED_RECORDS: usize = 100_000;
 /// For a schema that omits its references: how many reference lists of its subject's newest versions are tried.
 pub(super) const BORROWED_REFERENCES: usize = 10;
+/// Maximum size of a node's cache of parsed schemas.
+pub(super) const SCHEMA_CACHE_BYTES: usize = 32 << 20;

@@ -13,7 +13,7 @@ use super::{Reader, Submission, compatibility, parse_with, unless_stale};
 pub async fn look_up(reader: &mut Reader, submission: Submission, or_deleted: bool) -> Result<Version, RegistryError> {
     reader.catch_up().await;
     let own = reader.clone();
-    let version = parse_with(&reader.shell, reader.caller_id_for(&submission), move |_| {
+    let version = parse_with(&reader.schemas, reader.caller_id_for(&submission), move |_| {
         let subject = &submission.subject;
         own.require(Operation::Describe, subject)?;
         own.image.registry.find(subject, None, or_deleted)?;
@@ -73,7 +73,7 @@ fn plan(writer: &Writer, submission: &Submission) -> Result<EditPlan<Version>, R
         }
     };
     let Submission { id, version, is_forced, .. } = *submission;
-    let new = Registration { definition, id, version, time_ms: reader.shell.clock().wall.0, is_forced };
+    let new = Registration { definition, id, version, time_ms: reader.schemas.cluster.clock().wall.0, is_forced };
     if let Some(deleted) = registry.registered(subject, &new).filter(|version| version.is_deleted) {
         let message = format!(
             "{} is soft-deleted, and an import does not bring it back: import it as a new version",

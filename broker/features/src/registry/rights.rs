@@ -13,18 +13,18 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_schema::frame::SchemaId;
 use highwater_services::base::sharing::CallerId;
-use highwater_services::feature_state::schemas::sources;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
-use highwater_services::shell::Shell;
 
 use super::Submission;
 use super::limits::LARGE_SCHEMA_BYTES;
+use super::service::Schemas;
+use crate::registry::sources;
 
 /// The registry in one image, as one user may see it.
 #[derive(Clone)]
 pub struct Reader {
-    pub shell: Arc<Shell>,
+    pub schemas: Arc<Schemas>,
     pub image: Arc<Image>,
     session: Arc<Session>,
     client_id: Arc<str>,
@@ -42,10 +42,10 @@ struct HiddenVersions<'a> {
 }
 
 impl Reader {
-    pub fn new(shell: &Arc<Shell>, session: &Arc<Session>, client_id: &str) -> Self {
-        let shell = Arc::clone(shell);
+    pub fn new(schemas: &Arc<Schemas>, session: &Arc<Session>, client_id: &str) -> Self {
+        let schemas = Arc::clone(schemas);
         let session = Arc::clone(session);
-        Self { image: shell.image(), shell, session, client_id: client_id.into(), is_current: false }
+        Self { image: schemas.cluster.image(), schemas, session, client_id: client_id.into(), is_current: false }
     }
 
     /// Returns the identity under which the user gets a fair share of the threads for a submitted schema.
@@ -68,8 +68,8 @@ impl Reader {
 
     /// Reads the registry from the newest metadata image, after trying to catch up with all commits before the call.
     pub async fn catch_up(&mut self) {
-        self.is_current = super::catch_up(&self.shell).await;
-        self.image = self.shell.image();
+        self.is_current = super::catch_up(&self.schemas.cluster).await;
+        self.image = self.schemas.cluster.image();
     }
 
     /// Reads the registry from the node's current metadata image, without catching up.
@@ -187,7 +187,7 @@ impl Reader {
     }
 
     fn allows(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
-        self.shell.authorizer.decide(&self.image, &self.session, operation, kind, name) == Access::Allowed
+        self.schemas.security.authorizer().decide(&self.image, &self.session, operation, kind, name) == Access::Allowed
     }
 
     /// Checks a right, and audits the decision.
@@ -196,8 +196,10 @@ impl Reader {
         if !self.is_current && !self.allows(operation, resource.kind(), resource.name()) {
             return false;
         }
-        let shell = &self.shell;
-        self.requester(operation).require(&shell.authorizer, &shell.audit, &self.image, operation, resource).is_ok()
+        let schemas = &self.schemas;
+        self.requester(operation)
+            .require(schemas.security.authorizer(), schemas.security.audit(), &self.image, operation, resource)
+            .is_ok()
     }
 }
 

@@ -11,10 +11,10 @@ use highwater_protocol::records::borrowed::{BorrowedRecord, visit_records};
 use highwater_protocol::records::compression::{Compression, decompress};
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Format, RecordError, Schema};
-use highwater_services::feature_state::schemas::cache::SchemaCache;
-use highwater_services::shell::Shell;
 
 use super::limits::SORTED_RECORDS;
+use super::service::Schemas;
+use crate::registry::cache::SchemaCache;
 
 /// The id of a schema, and the payload.
 pub(crate) type Framed<'a> = (SchemaId, Cow<'a, [u8]>);
@@ -43,7 +43,7 @@ impl From<RecordsError> for Failure {
 /// Validates a batch's records against their schemas, decompressing at most `limit` bytes. May be slow if it parses a
 /// schema.
 pub fn validate(
-    shell: &Shell,
+    schemas: &Schemas,
     topic: &str,
     rules: &SchemaRules,
     (header, batch): (&BatchHeader, &[u8]),
@@ -60,9 +60,9 @@ pub fn validate(
         }
     };
 
-    let image = shell.image();
+    let image = schemas.cluster.image();
     let registry = &image.registry;
-    let cache = &shell.schemas.cache;
+    let cache = &schemas.cache;
     let context = rules.context.as_str();
     for (part, rule) in [(Part::Key, rules.key), (Part::Value, rules.value)] {
         if rule.validation != Validation::None {

@@ -8,15 +8,14 @@ use highwater_core::controller::registry::{
 };
 use highwater_core::controller::requests;
 use highwater_protocol::acl::Operation;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::base::sharing::CallerId;
 use highwater_services::events::Event;
 use highwater_services::security::EventKind;
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout_at};
 use tracing::Level;
 
+use super::service::Schemas;
 use super::{Reader, no_controller, parse_with};
 
 /// Up to this total size, the registry accepts new schemas even while a node has no free memory.
@@ -108,13 +107,13 @@ impl Writer {
         if let Some(refusal) = self.refusal {
             return Err(RegistryError::new(Code::Denied, refusal));
         }
-        let Reader { shell, image, .. } = &self.reader;
+        let Reader { schemas, image, .. } = &self.reader;
         let is_large = image.registry.bytes() >= ALWAYS_ALLOWED_BYTES;
-        if matches!(action, Action::Register(_)) && is_large && shell.node.least_free_bytes() == 0 {
+        if matches!(action, Action::Register(_)) && is_large && schemas.cluster.node().least_free_bytes() == 0 {
             let message = "a node has no memory for further schemas: try again, and see `highwater cluster health`";
             return Err(RegistryError::new(Code::Failed, message));
         }
-        let edit = image.registry.edit(subject, action, max_bytes(shell))?;
+        let edit = image.registry.edit(subject, action, max_bytes(schemas))?;
         image.registry.check_limits(&edit, &image.limits)?;
         Ok(edit)
     }
@@ -126,23 +125,23 @@ impl Writer {
         caller_id: CallerId,
         plan: impl Fn(&Self) -> Result<EditPlan<T>, RegistryError> + Send + Sync + 'static,
     ) -> Result<T, RegistryError> {
-        let shell = Arc::clone(&self.reader.shell);
+        let schemas = Arc::clone(&self.reader.schemas);
         let plan = Arc::new(plan);
         let deadline = Instant::now() + CONTROLLER_WAIT;
         let busy = || RegistryError::new(Code::TimedOut, format!("others keep changing {subject}: try again"));
         self.reader.catch_up().await;
         let _subject_guard = if self.reader.is_current {
-            let guard = timeout_at(deadline, shell.schemas.subject_lock(subject).lock_owned()).await;
+            let guard = timeout_at(deadline, schemas.subject_lock(subject).lock_owned()).await;
             Some(guard.map_err(|_| busy())?)
         } else {
             None
         };
 
         loop {
-            self.reader.image = shell.image();
+            self.reader.image = schemas.cluster.image();
             let writer = self.clone();
             let plan = Arc::clone(&plan);
-            let (edit, detail, answer) = match parse_with(&shell, caller_id, move |_| plan(&writer)).await {
+            let (edit, detail, answer) = match parse_with(&schemas, caller_id, move |_| plan(&writer)).await {
                 Ok(EditPlan::Done(answer)) => return Ok(answer),
                 _ if !self.reader.is_current => return Err(no_controller()),
                 Ok(EditPlan::Edit { edit, detail, answer }) => (edit, detail, answer),
@@ -153,7 +152,7 @@ impl Writer {
             let sent = tokio::spawn(send(self.reader.clone(), edit, detail)).await;
             let is_stored = sent.map_err(|_| no_controller())??;
             if is_stored {
-                self.reader.image = shell.image();
+                self.reader.image = schemas.cluster.image();
                 if let Some(answer) = answer(&self.reader.image.registry) {
                     return Ok(answer);
                 }
@@ -166,17 +165,17 @@ impl Writer {
 }
 
 /// Returns `registry.max.bytes`.
-pub fn max_bytes(shell: &Shell) -> u64 {
-    shell.node.setting(REGISTRY_MAX_BYTES).unsigned_abs()
+pub fn max_bytes(schemas: &Schemas) -> u64 {
+    schemas.cluster.node().setting(REGISTRY_MAX_BYTES).unsigned_abs()
 }
 
 /// Returns whether the controller has stored the edit. Either way, the node's image is then as new as the controller's was.
 async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, RegistryError> {
-    let shell = &reader.shell;
+    let schemas = &reader.schemas;
     let resource = format!("subject:{}", edit.subject);
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(requests::EditRegistry(Box::new(edit)), CONTROLLER_WAIT * 2, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = schemas.cluster.act(|actions| {
+        schemas.cluster.ask_controller(requests::EditRegistry(Box::new(edit)), CONTROLLER_WAIT * 2, actions)
+    });
     let failure = match tokio::time::timeout(CONTROLLER_WAIT, reply).await {
         Ok(Ok(Ok(()))) => None,
         Ok(Ok(Err(rejection))) if rejection.code == CONFLICT => return Ok(false),
@@ -185,7 +184,7 @@ async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, Regist
 
     let requester = reader.requester(Operation::AlterConfigs);
     let audited = requester.event(EventKind::Change).with("resource", &resource).with("detail", &detail);
-    shell.audit.record(audited.with_outcome(failure));
+    schemas.security.audit().record(audited.with_outcome(failure));
     if failure.is_some() {
         let message = "the controller has not answered, so the change may or may not be stored: send it again";
         return Err(RegistryError::new(Code::TimedOut, message));
@@ -200,6 +199,6 @@ async fn send(reader: Reader, edit: Edit, detail: String) -> Result<bool, Regist
     }
     event.add("address", &requester.session.host);
     event.add("client", requester.client_id);
-    shell.events.record(event);
+    schemas.events.record(event);
     Ok(true)
 }

@@ -30,13 +30,13 @@ pub(super) fn response(
         if !is_software(name) || !is_software(version) {
             return context.encode(&failed(ErrorCode::InvalidRequest), Vec::new());
         }
-        context.shell.metrics.record_client_software(name, version);
+        context.server.telemetry().metrics().record_client_software(name, version);
     }
     if let Some(code) = wrong_node(context, request) {
         return context.encode(&failed(code), Vec::new());
     }
 
-    let image = context.shell.image();
+    let image = context.server.image();
     let body = ApiVersionsResponse {
         api_keys: served_keys.map(advertised).collect(),
         supported_features: supported_features(context.version),
@@ -75,8 +75,8 @@ fn wrong_node(context: &RequestContext, request: &ApiVersionsRequest) -> Option<
         (None, -1) => None,
         (None, _) | (Some(_), -1) => Some(ErrorCode::InvalidRequest),
         (Some(cluster), node) => {
-            let shell = &context.shell;
-            let is_here = *cluster == shell.image().cluster_id.to_string() && node == shell.node.identity().node_id;
+            let server = &context.server;
+            let is_here = *cluster == server.image().cluster_id.to_string() && node == server.node().identity().node_id;
             if is_here { None } else { Some(ErrorCode::RebootstrapRequired) }
         }
     }

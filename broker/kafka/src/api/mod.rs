@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::BytesMut;
+use highwater_features::server::Server;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::frame::RequestHeader;
@@ -32,13 +33,13 @@ use highwater_protocol::wire::Reader;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::memory::{self, NoMemory};
 use highwater_services::security::Session;
-use highwater_services::shell::{RemoteClient, Shell};
 
 use self::limits::{DECODED_MEMORY_FACTOR, LEAST_DECODED_BYTES};
 use self::request::mute::Mute;
 use self::request::response::Response;
 use self::request::{Answer, RequestContext};
 pub use self::routes::served_keys;
+use crate::api::request::remote_client::RemoteClient;
 
 /// Why a request gets no answer.
 #[derive(Debug, thiserror::Error)]
@@ -51,7 +52,7 @@ pub(crate) enum RequestError {
 
 /// Decodes and handles one request, within the free memory.
 pub(crate) fn handle(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     client: RemoteClient,
     session: &Arc<Session>,
     mute: &Arc<Mute>,
@@ -65,14 +66,14 @@ pub(crate) fn handle(
         reader.limit_allocations(affordable_bytes.max(LEAST_DECODED_BYTES));
     }
 
-    route(shell, client, session, mute, reader, actions).map_err(|error| match error {
+    route(server, client, session, mute, reader, actions).map_err(|error| match error {
         DecodeError::OverBudget(limit) if limit < wanted_bytes => memory::refuse(wanted_bytes).into(),
         error => error.into(),
     })
 }
 
 fn route(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     client: RemoteClient,
     session: &Arc<Session>,
     mute: &Arc<Mute>,
@@ -84,10 +85,10 @@ fn route(
         return Err(DecodeError::UnknownKey(header.key));
     };
     let key = route.key;
-    shell.metrics.count_request(key);
+    server.telemetry().metrics().count_request(key);
 
-    let context = RequestContext::new(shell, client, session, mute, route, header);
-    if shell.node.is_second_cluster() && context.client_id.as_deref() != Some(HEALTH_CLIENT_ID) {
+    let context = RequestContext::new(server, client, session, mute, route, header);
+    if server.node().is_second_cluster() && context.client_id.as_deref() != Some(HEALTH_CLIENT_ID) {
         // The client tries its other bootstrap addresses.
         return Ok(Answer::Reconnect);
     }
@@ -106,15 +107,15 @@ fn route(
 
 /// Answers ApiVersions to a client that has not logged in yet.
 pub(crate) fn list_versions(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     client: RemoteClient,
     header: RequestHeader,
     mut reader: Reader,
 ) -> Result<Response, DecodeError> {
     let route = routes::find(ApiKey::ApiVersions).expect("it is served");
     let session = Arc::new(Session::anonymous(client.address.ip()));
-    let context = RequestContext::new(shell, client, &session, &Arc::default(), route, header);
-    shell.metrics.count_request(ApiKey::ApiVersions);
+    let context = RequestContext::new(server, client, &session, &Arc::default(), route, header);
+    server.telemetry().metrics().count_request(ApiKey::ApiVersions);
     let (low, high) = ApiKey::ApiVersions.versions();
     if !(low..=high).contains(&context.version) {
         return Ok(api_versions::unsupported(&context));

@@ -57,7 +57,7 @@ impl Destinations {
 
     /// Checks that a queue's dead letters may be written to their topic now. The error says why not, and what to do.
     pub(super) async fn get(&self, queue: &Queue, settings: &DeadLetterSettings) -> Result<DeadLetterTopic, String> {
-        let shell = &self.delegate.shell;
+        let server = &self.delegate.server;
         let name = settings.topic.as_str();
         if name == queue.topic() || is_internal(name) {
             return Err(format!(
@@ -72,16 +72,16 @@ impl Destinations {
         }
 
         let needs_consent = settings.needs_consent;
-        if needs_consent && shell.image().topic(name).is_none() {
+        if needs_consent && server.image().topic(name).is_none() {
             self.create_if_allowed(name, &writer).await?;
         }
 
-        let image = shell.image();
+        let image = server.image();
         let Some(topic) = image.topic(name) else {
             let consent = if needs_consent { format!(" --config {CONSENT}=true") } else { String::new() };
             return Err(format!("topic {name} does not exist: run `highwater topic create {name}{consent}`"));
         };
-        let config = image.topic_config(name, shell.config.node_id, shell.node.static_config());
+        let config = image.topic_config(name, server.config().node_id, server.node().static_config());
         if needs_consent && !config.takes_dead_letters {
             return Err(format!(
                 "topic {name} does not take dead letters: run `highwater topic alter {name} --set {CONSENT}=true`"
@@ -101,19 +101,21 @@ impl Destinations {
     }
 
     fn check_right(&self, writer: &Delegation, operation: Operation, topic: &str) -> Result<(), String> {
-        let shell = &self.delegate.shell;
+        let server = &self.delegate.server;
         let session = writer.session();
         let requester = Requester { session: &session, client_id: LETTER_CLIENT_ID, key: ApiKey::Produce };
         let resource = Resource::Topic(topic);
-        requester.require(&shell.authorizer, &shell.audit, &shell.image(), operation, resource).map_err(|_| {
-            let denial = explain_denial(session.user(), operation, resource.kind(), topic);
-            let advice = "so give it, or set --dead-letter again as another user";
-            format!("the user who has set them up lacks a permission, {advice}: {denial}")
-        })
+        requester
+            .require(server.security().authorizer(), server.security().audit(), &server.image(), operation, resource)
+            .map_err(|_| {
+                let denial = explain_denial(session.user(), operation, resource.kind(), topic);
+                let advice = "so give it, or set --dead-letter again as another user";
+                format!("the user who has set them up lacks a permission, {advice}: {denial}")
+            })
     }
 
     async fn create_if_allowed(&self, name: &str, writer: &Delegation) -> Result<(), String> {
-        if !self.delegate.shell.node.setting(LETTER_AUTO_CREATE_TOPICS) {
+        if !self.delegate.server.node().setting(LETTER_AUTO_CREATE_TOPICS) {
             return Ok(());
         }
 
@@ -144,7 +146,7 @@ impl Destinations {
             self.client(&key.writer).await?.producer().idempotent(false).acks(Acks::All).linger(Duration::ZERO);
         let builder = builder.delivery_timeout(LETTER_WAIT).max_block(LETTER_WAIT);
         let largest =
-            self.delegate.shell.config.max_request_bytes.min(LARGEST_LETTER_BYTES).saturating_sub(SMALL_BYTES);
+            self.delegate.server.config().max_request_bytes.min(LARGEST_LETTER_BYTES).saturating_sub(SMALL_BYTES);
         let producer = builder.max_request_bytes(largest).max_buffered_bytes(largest + LETTER_BYTES).build();
         let mut producers = self.producers.lock();
         if producers.len() >= LETTER_PRODUCERS {

@@ -13,10 +13,10 @@ use std::sync::Arc;
 
 use highwater_client::ErrorCode;
 use highwater_core::queue::{DeadLetterSettings, DeadLetters, Origin, QueueId};
+use highwater_features::server::Server;
 use highwater_services::base::meters::Meters;
 use highwater_services::base::sharing::{Hold, Pool};
 use highwater_services::queue::Queue;
-use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
@@ -31,7 +31,7 @@ use crate::peer::PeerPort;
 use crate::server::delegated::Delegate;
 
 struct DeadLetterWriter {
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     destinations: Destinations,
     writes: Arc<Pool>,
     meters: Meters,
@@ -42,14 +42,14 @@ struct DeadLetterWriter {
 
 /// Runs a task for each queue that has dead letters to write.
 pub async fn run(delegate: Delegate, peers: Option<PeerPort>) {
-    let shell = Arc::clone(&delegate.shell);
+    let server = Arc::clone(&delegate.server);
     let destinations = Destinations::new(delegate, peers);
-    let writes = shell.budget.pools.add("dead_letter_writes", LETTER_WRITES, Hold::Long);
+    let writes = server.limits().budget().pools.add("dead_letter_writes", LETTER_WRITES, Hold::Long);
     let writer =
-        Arc::new(DeadLetterWriter { shell, destinations, writes, meters: Meters::default(), busy: Mutex::default() });
+        Arc::new(DeadLetterWriter { server, destinations, writes, meters: Meters::default(), busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
-        let mut announcement = writer.shell.node.queues_with_dead_letters();
+        let mut announcement = writer.server.node().queues_with_dead_letters();
         let announced = match tokio::time::timeout(LETTER_IDLE, &mut announcement).await {
             Ok(announced) => announced,
             Err(_) => {
@@ -73,10 +73,10 @@ pub async fn run(delegate: Delegate, peers: Option<PeerPort>) {
 impl DeadLetterWriter {
     async fn serve(self: Arc<Self>, id: Arc<QueueId>, origin: Origin) {
         while self.is_announced(&id) {
-            if let Ok(queue) = Queue::open(&self.shell.queues, &id.group, id.topic_id, id.partition, origin) {
+            if let Ok(queue) = Queue::open(self.server.data().queues(), &id.group, id.topic_id, id.partition, origin) {
                 self.write_all(&queue).await;
             }
-            self.shell.queues.unwritten_dead_letters.lock().remove(&id);
+            self.server.data().queues().unwritten_dead_letters.lock().remove(&id);
         }
     }
 
@@ -96,7 +96,7 @@ impl DeadLetterWriter {
         while let Ok(Some(letters)) = queue.dead_letters().await {
             // Without a topic for them, the queue takes their records back.
             let Some(settings) = queue.settings().dead_letters else { continue };
-            let pacing = LetterPacing::new(&self.shell, &self.meters, &settings);
+            let pacing = LetterPacing::new(&self.server, &self.meters, &settings);
             let wait = pacing.wait();
             if !wait.is_zero() {
                 tokio::time::sleep(wait.min(LETTER_QUOTA_CHECK)).await;
@@ -104,7 +104,7 @@ impl DeadLetterWriter {
             }
 
             let Err(reason) = self.write_some(queue, &letters, &settings, &pacing).await else {
-                self.shell.queues.unwritten_dead_letters.lock().remove(&queue.id);
+                self.server.data().queues().unwritten_dead_letters.lock().remove(&queue.id);
                 failures = 0;
                 continue;
             };
@@ -119,8 +119,9 @@ impl DeadLetterWriter {
                     if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
                 tracing::warn!(group, topic, partition, reason, "failed to write dead letters; {next}");
             }
-            self.shell
-                .queues
+            self.server
+                .data()
+                .queues()
                 .unwritten_dead_letters
                 .lock()
                 .insert(Arc::clone(&queue.id), (letters.records.len(), reason));
@@ -144,7 +145,7 @@ impl DeadLetterWriter {
     ) -> Result<(), String> {
         let _write = self.writes.take(queue.caller_id.with_user(pacing.user()), 1).await;
         let destination = self.destinations.get(queue, settings).await?;
-        let copies = record::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
+        let copies = record::read_copies(&self.server, queue, &letters.records, settings.copies).await?;
 
         let mut deliveries = Vec::new();
         for (dead, copy) in letters.records.iter().zip(copies) {
@@ -152,7 +153,7 @@ impl DeadLetterWriter {
                 break;
             }
             let has_copy = matches!(copy, RecordCopy::Whole(_));
-            let record = record::build(queue, &destination, letters.term, dead, copy, self.shell.clock().wall);
+            let record = record::build(queue, &destination, letters.term, dead, copy, self.server.clock().wall);
             let delivery = destination.producer.enqueue(record).await;
             deliveries.push((dead, has_copy, delivery));
         }
@@ -171,7 +172,7 @@ impl DeadLetterWriter {
                     letters.term,
                     dead,
                     RecordCopy::TooLarge,
-                    self.shell.clock().wall,
+                    self.server.clock().wall,
                 );
                 result = destination.producer.send(record).await;
             }
@@ -193,7 +194,7 @@ impl DeadLetterWriter {
     }
 
     fn count(&self, id: &QueueId, letters: usize) {
-        let mut counts = self.shell.queues.written_dead_letters.lock();
+        let mut counts = self.server.data().queues().written_dead_letters.lock();
         if counts.len() > LETTER_COUNTS {
             counts.pop_first();
         }

@@ -8,23 +8,23 @@ use std::time::Duration;
 
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::queue::DeadLetterSettings;
+use highwater_features::server::Server;
 use highwater_services::base::meters::Meters;
 use highwater_services::queue::LETTER_CLIENT_ID;
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 
 use crate::server::delegated::Delegation;
 
 pub(super) struct LetterPacing<'a> {
-    shell: &'a Shell,
+    server: &'a Server,
     meters: &'a Meters,
     writer: Session,
 }
 
 impl<'a> LetterPacing<'a> {
-    pub(super) fn new(shell: &'a Shell, meters: &'a Meters, settings: &DeadLetterSettings) -> Self {
+    pub(super) fn new(server: &'a Server, meters: &'a Meters, settings: &DeadLetterSettings) -> Self {
         let writer = settings.owner.as_ref().map_or_else(Delegation::node, Delegation::of_owner);
-        Self { shell, meters, writer: writer.session() }
+        Self { server, meters, writer: writer.session() }
     }
 
     pub(super) fn user(&self) -> &str {
@@ -46,9 +46,9 @@ impl<'a> LetterPacing<'a> {
     }
 
     fn charge(&self, bytes: usize) -> Duration {
-        let quotas = &self.shell.image().security.quotas;
+        let quotas = &self.server.image().security.quotas;
         let client = (self.user(), LETTER_CLIENT_ID);
-        let now = self.shell.clocks.uptime();
+        let now = self.server.cluster().clocks().uptime();
         let charged = self.meters.charge_client(quotas, client, QuotaKey::ProducerByteRate, bytes as f64, now);
         charged.map_or(Duration::ZERO, |(wait, _rate)| wait)
     }

@@ -2,6 +2,7 @@
 
 use highwater_client::Record;
 use highwater_core::queue::{DeadRecord, MAX_HEADERS};
+use highwater_features::server::Server;
 use highwater_protocol::ids::{LeaderEpoch, Timestamp};
 use highwater_protocol::queue::letter;
 use highwater_protocol::records::batch::{Batch, RecordsError};
@@ -11,7 +12,6 @@ use highwater_protocol::records::record::Record as Original;
 use highwater_protocol::records::stream::RecordStream;
 use highwater_services::queue::Queue;
 use highwater_services::queue::limits::{LARGEST_LETTER_BYTES, QUEUE_DECODE_BYTES};
-use highwater_services::shell::Shell;
 
 use super::destination::DeadLetterTopic;
 use super::limits::{LETTER_BYTES, LETTERS_AT_ONCE};
@@ -30,7 +30,7 @@ pub(super) enum RecordCopy {
 
 /// Reads the failed records to copy into dead letters, as many as fit into one write.
 pub(super) async fn read_copies(
-    shell: &Shell,
+    server: &Server,
     queue: &Queue,
     dead: &[DeadRecord],
     wants_copies: bool,
@@ -53,7 +53,7 @@ pub(super) async fn read_copies(
 
         let limit = queue.config().max_decompressed_bytes;
         let memory = QUEUE_DECODE_BYTES + batch.as_ref().map_or(0, |batch| window_bytes(&batch.bytes));
-        let decoded = shell.heavy.run(queue.caller_id, memory, move || find(batch, &in_batch, limit)).await;
+        let decoded = server.limits().heavy().run(queue.caller_id, memory, move || find(batch, &in_batch, limit)).await;
         let found = decoded.ok_or("the node failed to decode a batch: see its log")?;
         let found = found.map_err(|error| error.to_string())?;
 

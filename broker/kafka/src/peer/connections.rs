@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_node::NodeAddresses;
+use highwater_services::cluster::Cluster;
 use highwater_services::config::PeerAddress;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::{PeerPort, ServingNode, incoming, outgoing};
+use super::{PeerPort, incoming, outgoing};
 
 /// Pause between attempts to open the port for other nodes.
 const BIND_INTERVAL: Duration = Duration::from_secs(5);
@@ -31,31 +32,31 @@ impl Connections {
     }
 
     /// Connects to new nodes, and disconnects from those that are gone or have another address.
-    pub(super) fn update(&mut self, served: &ServingNode) {
-        let listed = served.node.node_addresses();
+    pub(super) fn update(&mut self, cluster: &Cluster) {
+        let listed = cluster.node().node_addresses();
         if NodeAddresses::ptr_eq(&listed, &self.listed) || listed.len() < 2 && !self.port.has_had_peers() {
             return;
         }
         self.listed = listed;
         let nodes = self.port.set_nodes(&self.listed);
         for (node_id, _) in self.tasks.extract_if(.., |_, (to, _)| !nodes.contains(to)) {
-            served.notifiers.links.close(node_id);
+            cluster.notifiers().links.close(node_id);
         }
         for to in nodes.iter().filter(|to| to.node_id != self.port.own) {
-            let Some(queue) = served.node.peer_queue(to.node_id) else { continue };
+            let Some(queue) = cluster.node().peer_queue(to.node_id) else { continue };
             let Some(dialer) = self.port.peers.dialer(to.node_id) else { continue };
-            if self.tasks.contains_key(&to.node_id) && served.notifiers.links.uses(to.node_id, &queue) {
+            if self.tasks.contains_key(&to.node_id) && cluster.notifiers().links.uses(to.node_id, &queue) {
                 continue;
             }
-            served.notifiers.links.close(to.node_id);
+            cluster.notifiers().links.close(to.node_id);
             let mut tasks = JoinSet::new();
             for lane in queue.lanes() {
-                let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
+                let link = cluster.notifiers().links.open(to.node_id, lane, queue.clone());
                 tasks.spawn(outgoing::maintain_connection(
                     link,
                     Arc::clone(&dialer),
                     self.port.clone(),
-                    served.clone(),
+                    cluster.clone(),
                 ));
             }
             self.tasks.insert(to.node_id, (to.clone(), tasks));

@@ -7,10 +7,11 @@ use std::io;
 use std::time::Duration;
 
 use highwater_node::{Node, PeerAccess};
+use highwater_services::cluster::Cluster;
 use tokio::time::Instant;
 
+use super::PeerPort;
 use super::hello::{Hello, Welcome};
-use super::{PeerPort, ServingNode};
 
 /// How long a handshake waits for this node to connect back to the sender. Nodes give up on a connection after 2 s.
 const REACH_WAIT: Duration = Duration::from_secs(1);
@@ -34,11 +35,11 @@ enum Objection {
 
 /// Returns the response to a handshake. Fails if the connection should just end, so that the other node retries at
 /// once.
-pub(super) async fn answer(hello: &Hello, port: &PeerPort, served: &ServingNode) -> io::Result<Welcome> {
-    let arrived_at = served.clocks.read().now;
+pub(super) async fn answer(hello: &Hello, port: &PeerPort, cluster: &Cluster) -> io::Result<Welcome> {
+    let arrived_at = cluster.clocks().read().now;
     let deadline = Instant::now() + REACH_WAIT;
     let objection = loop {
-        match objection(hello, &served.node) {
+        match objection(hello, cluster.node()) {
             None => return Ok(Welcome::of(port, String::new())),
             Some(objection) if Instant::now() >= deadline => break objection,
             Some(_) => tokio::time::sleep(REACH_CHECK).await,
@@ -47,7 +48,7 @@ pub(super) async fn answer(hello: &Hello, port: &PeerPort, served: &ServingNode)
 
     let (own, other) = (port.own, hello.node_id);
     match objection {
-        Objection::Duplicate if served.node.last_heard(other) < arrived_at.after_ms(LATE_HEARTBEAT_MS) => {
+        Objection::Duplicate if cluster.node().last_heard(other) < arrived_at.after_ms(LATE_HEARTBEAT_MS) => {
             Err(io::Error::other("the previous process of that node may have ended"))
         }
         Objection::Duplicate => {

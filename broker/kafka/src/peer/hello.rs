@@ -6,14 +6,15 @@ use std::io;
 use bytes::{BufMut, BytesMut};
 use highwater_core::controller::operations::Mode;
 use highwater_node::{Caller, ClusterReport, DirectoryHistory, Lane, Node};
+use highwater_services::cluster::Cluster;
 use highwater_services::config::PeerAddress;
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use uuid::Uuid;
 
+use super::PeerPort;
 use super::tls::{PeerStream, SenderIds};
 use super::tunnel::TunnelRequest;
-use super::{PeerPort, ServingNode};
 
 /// First bytes of a connection, to distinguish it from gRPC.
 pub(super) const MAGIC: &[u8; 4] = b"HWP1";
@@ -94,9 +95,9 @@ impl Welcome {
     /// Returns the answer of this node. A rejection names its cluster too, so that the other node can report a second cluster.
     pub(super) fn of(port: &PeerPort, rejection: String) -> Self {
         let mut welcome = Self { rejection, node_id: Some(port.own), ..Self::default() };
-        if let Some(served) = port.serving_node() {
-            welcome.cluster_id = served.node.identity().cluster_id.as_bytes().to_vec();
-            welcome.incarnation = served.node.incarnation();
+        if let Some(cluster) = port.serving_node() {
+            welcome.cluster_id = cluster.node().identity().cluster_id.as_bytes().to_vec();
+            welcome.incarnation = cluster.node().incarnation();
         }
         welcome
     }
@@ -173,10 +174,10 @@ impl Hello {
     }
 
     /// Returns why this node rejects the other one, if it does.
-    pub(super) fn rejection(&self, port: &PeerPort, served: &ServingNode, sender: &SenderIds) -> Option<String> {
-        let identity = served.node.identity();
+    pub(super) fn rejection(&self, port: &PeerPort, cluster: &Cluster, sender: &SenderIds) -> Option<String> {
+        let identity = cluster.node().identity();
         let cluster = uuid(&self.cluster_id);
-        let listed = served.node.node_addresses();
+        let listed = cluster.node().node_addresses();
         let sender = sender.clone().among(&listed);
         if cluster != identity.cluster_id {
             Some(format!(
@@ -186,13 +187,13 @@ impl Hello {
         } else if let Some(wanted) = self.to.filter(|wanted| *wanted != port.own) {
             Some(wrong_node(port.own, wanted))
         } else if self.node_id == port.own || !listed.contains_key(&self.node_id) {
-            Some(match served.node.image().operations.mode(self.node_id) {
+            Some(match cluster.node().image().operations.mode(self.node_id) {
                 Mode::Removed => format!("node {} was removed from the cluster: stop it", self.node_id),
                 _ => format!("node {} is not listed as a peer in cluster.nodes of node {}", self.node_id, port.own),
             })
         } else if !sender.contain(self.node_id) {
             Some(format!("the certificate does not name the host of node {} in cluster.nodes", self.node_id))
-        } else if self.has_other_directory(&served.node) && served.node.is_alive(self.node_id) {
+        } else if self.has_other_directory(cluster.node()) && cluster.node().is_alive(self.node_id) {
             Some(format!(
                 "another node {} with a different data directory is running: give each node a unique id",
                 self.node_id

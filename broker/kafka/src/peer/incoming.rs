@@ -11,6 +11,7 @@ use highwater_node::PeerAccess;
 use highwater_node::peer_frame::{LENGTH_BYTES, PeerFrameError, frame_length};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::memory::{Reservation, reserve_within};
+use highwater_services::cluster::Cluster;
 use highwater_services::tls::TLS_HANDSHAKE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -22,7 +23,7 @@ use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_nod
 use super::limits::SILENCE_GRACE;
 use super::strangers::{Stranger, Strangers};
 use super::tls::{NOT_LISTED, PeerStream, Protocol};
-use super::{PeerPort, ServingNode, copies, rpc};
+use super::{PeerPort, copies, rpc};
 
 /// The least size of a new buffer.
 const READ_BYTES: usize = 256 * 1024;
@@ -178,10 +179,10 @@ async fn receive_frames(
     }
 
     // Until this node has started, the connection just ends, and the other node retries.
-    let Some(served) = port.serving_node() else { return Ok(()) };
-    let welcome = match hello.rejection(port, &served, &stream.sender) {
+    let Some(cluster) = port.serving_node() else { return Ok(()) };
+    let welcome = match hello.rejection(port, &cluster, &stream.sender) {
         Some(rejection) => Welcome::of(port, rejection),
-        None => copies::answer(&hello, port, &served).await?,
+        None => copies::answer(&hello, port, &cluster).await?,
     };
     write_message(&mut stream, &welcome).await?;
     if !welcome.rejection.is_empty() {
@@ -192,11 +193,11 @@ async fn receive_frames(
     if let Some(request) = hello.tunnel {
         return Box::pin(port.serve_tunnel(stream, request)).await;
     }
-    served.node.note_accepted(hello.node_id, hello.incarnation);
+    cluster.node().note_accepted(hello.node_id, hello.incarnation);
     if let Some(dialer) = port.peers.dialer(hello.node_id) {
         port.budget.note_node_host(hello.node_id, source);
         dialer.note_source(source);
-        if served.node.peer_access(hello.node_id, hello.incarnation) == PeerAccess::OneWay {
+        if cluster.node().peer_access(hello.node_id, hello.incarnation) == PeerAccess::OneWay {
             dialer.outdated.notify_waiters();
         }
     }
@@ -210,19 +211,19 @@ async fn receive_frames(
             return Ok(());
         }
         // The other node may have been removed meanwhile.
-        let Some(queue) = served.node.peer_queue(hello.node_id) else { return Ok(()) };
-        let access = served.node.peer_access(hello.node_id, hello.incarnation);
+        let Some(queue) = cluster.node().peer_queue(hello.node_id) else { return Ok(()) };
+        let access = cluster.node().peer_access(hello.node_id, hello.incarnation);
         if access == PeerAccess::Duplicate {
             // The process connects again if it still runs, and is then told why.
             return Ok(());
         }
-        let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, access, &served, &mut actions);
+        let mut receive = || receive_whole_frames(&mut buffer, hello.node_id, access, &cluster, &mut actions);
         let arrivals = hello.reported_lane().and_then(|number| queue.arrivals(number));
         let wanted = match arrivals {
             Some(arrivals) => arrivals.handle(count, receive),
             None => receive(),
         };
-        actions.run_gathered(&served.notifiers);
+        actions.run_gathered(cluster.notifiers());
 
         let frame_bytes = wanted?;
         let missing = frame_bytes.saturating_sub(buffer.len());
@@ -233,7 +234,7 @@ async fn receive_frames(
                 Some(reservation) => reservation,
                 None => {
                     let _busy = arrivals.map(|arrivals| arrivals.busy());
-                    large_frame.insert(reserve_frame(missing, &served).await?)
+                    large_frame.insert(reserve_frame(missing, &cluster).await?)
                 }
             };
             reservation.shrink_to(missing);
@@ -248,9 +249,9 @@ async fn receive_frames(
 }
 
 /// Waits for the memory of a large frame. Without it, the connection has to end, and the node reports why.
-async fn reserve_frame(bytes: usize, served: &ServingNode) -> io::Result<Reservation> {
+async fn reserve_frame(bytes: usize, cluster: &Cluster) -> io::Result<Reservation> {
     reserve_within(bytes, LARGE_FRAME_WAIT).await.map_err(|error| {
-        served.node.note_missing_memory(bytes, served.clocks.read().now);
+        cluster.node().note_missing_memory(bytes, cluster.clocks().read().now);
         io::Error::other(error)
     })
 }
@@ -260,7 +261,7 @@ fn receive_whole_frames(
     buffer: &mut BytesMut,
     from: i32,
     access: PeerAccess,
-    served: &ServingNode,
+    cluster: &Cluster,
     actions: &mut Actions,
 ) -> io::Result<usize> {
     while let Some(prefix) = buffer.first_chunk::<LENGTH_BYTES>() {
@@ -271,13 +272,13 @@ fn receive_whole_frames(
         let mut frame = buffer.split_to(length).freeze();
         frame.advance(LENGTH_BYTES);
         let taken = if access == PeerAccess::Full {
-            served.node.receive(from, frame, served.clocks.read(), actions)
+            cluster.node().receive(from, frame, cluster.clocks().read(), actions)
         } else {
-            served.node.receive_one_way(from, frame, served.clocks.read())
+            cluster.node().receive_one_way(from, frame, cluster.clocks().read())
         };
         if let Err(PeerFrameError::Misdirected(wanted)) = taken {
             // The other node has an older release, which does not check. It resolves the name again when it reconnects.
-            return Err(io::Error::other(wrong_node(served.node.identity().node_id, wanted)));
+            return Err(io::Error::other(wrong_node(cluster.node().identity().node_id, wanted)));
         }
         if let Err(error) = taken {
             tracing::error!(from, %error, "received an invalid frame from another node");

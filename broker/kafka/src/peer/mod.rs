@@ -27,6 +27,7 @@ use highwater_services::base::budget::Budget;
 use highwater_services::base::clocks::Clocks;
 use highwater_services::base::notifiers::Notifiers;
 use highwater_services::base::platform;
+use highwater_services::cluster::Cluster;
 use highwater_services::config::{Config, PeerAddress};
 use parking_lot::{Mutex, RwLock};
 use rustix::net::sockopt;
@@ -72,15 +73,7 @@ pub(crate) enum PortState {
     /// A node that has not joined a cluster yet.
     Forming(Box<Formation>),
     /// A running node.
-    Node(ServingNode),
-}
-
-/// A running node, and what is needed to run its actions.
-#[derive(Clone)]
-pub struct ServingNode {
-    pub node: Arc<Node>,
-    pub notifiers: Arc<Notifiers>,
-    pub clocks: Clocks,
+    Node(Cluster),
 }
 
 /// State that all connections between nodes share.
@@ -102,8 +95,8 @@ pub struct PeerPort {
 }
 
 /// Runs the inter-node requests of a single-node cluster, which the node answers itself.
-pub fn connect_alone(served: ServingNode) -> JoinHandle<()> {
-    tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(None)), None, served))
+pub fn connect_alone(cluster: Cluster) -> JoinHandle<()> {
+    tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(None)), None, cluster))
 }
 
 impl PeerPort {
@@ -149,8 +142,8 @@ impl PeerPort {
 
     /// Handles a node that has connected, and may belong to another cluster.
     fn receive_caller(&self, caller: Caller) {
-        if let Some(served) = self.serving_node() {
-            served.node.receive_caller(&caller, served.clocks.read().now);
+        if let Some(cluster) = self.serving_node() {
+            cluster.node().receive_caller(&caller, cluster.clocks().read().now);
             return;
         }
 
@@ -240,19 +233,19 @@ impl PeerPort {
     }
 
     /// Connects a running node with its peers. A single node that does not listen yet does so at `unbound` once it has one.
-    pub fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
-        self.peers.set_cluster(served.node.identity().cluster_id);
-        self.peers.set_sender(self.own, served.node.incarnation());
+    pub fn connect(&self, cluster: Cluster, unbound: Option<String>) -> [JoinHandle<()>; 2] {
+        self.peers.set_cluster(cluster.node().identity().cluster_id);
+        self.peers.set_sender(self.own, cluster.node().incarnation());
         let mut connections = Connections::new(self.clone(), unbound);
-        connections.update(&served);
-        *self.state.write() = Some(PortState::Node(served.clone()));
-        let calls = rpc::send_calls(Arc::clone(&self.peers), Some(connections), served);
+        connections.update(&cluster);
+        *self.state.write() = Some(PortState::Node(cluster.clone()));
+        let calls = rpc::send_calls(Arc::clone(&self.peers), Some(connections), cluster);
         [tokio::spawn(Arc::clone(&self.peers).renew()), tokio::spawn(calls)]
     }
 
-    fn serving_node(&self) -> Option<ServingNode> {
+    fn serving_node(&self) -> Option<Cluster> {
         match self.state.read().as_ref() {
-            Some(PortState::Node(served)) => Some(served.clone()),
+            Some(PortState::Node(cluster)) => Some(cluster.clone()),
             _ => None,
         }
     }

@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 use highwater_node::{Caller, Lane};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::links::PeerLink;
+use highwater_services::cluster::Cluster;
 use tokio::sync::watch;
 
+use super::PeerPort;
 use super::dialer::Dialer;
 use super::hello::{Hello, OldCopy, OtherCluster};
 use super::tls::PeerStream;
-use super::{PeerPort, ServingNode};
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -26,7 +27,7 @@ const ARRIVAL_CHECK: Duration = Duration::from_millis(1500);
 /// How often to check whether DNS has the new address of a node.
 const DNS_CHECK: Duration = Duration::from_millis(500);
 
-pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, port: PeerPort, served: ServingNode) {
+pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>, port: PeerPort, cluster: Cluster) {
     let to = &dialer.to;
     let mut last_reason = String::new();
     let mut emptied = Instant::now();
@@ -38,22 +39,22 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
         }
         let renewals = dialer.tls.as_ref().map(|tls| tls.certificate.renewals());
         let started = Instant::now();
-        let hello = Hello::of(&served.node, to.node_id, link.lane());
+        let hello = Hello::of(cluster.node(), to.node_id, link.lane());
         match dialer.connect(Some(&hello)).await {
             Ok(stream) => {
-                served.node.note_reached(to.node_id, stream.incarnation);
+                cluster.node().note_reached(to.node_id, stream.incarnation);
                 if started.elapsed() > MAX_FRAME_AGE {
                     link.disconnect();
                 }
                 last_reason.clear();
                 let ended = tokio::select! {
                     ended = write(&link, stream, renewals) => ended,
-                    dead = watch_arrivals(to.node_id, link.lane(), &served) => dead,
+                    dead = watch_arrivals(to.node_id, link.lane(), &cluster) => dead,
                     () = dialer.outdated.notified() => io::Error::other("another process of that node has connected"),
-                    never = watch_dns(&dialer, &served), if link.lane() == Lane::Control => match never {},
+                    never = watch_dns(&dialer, &cluster), if link.lane() == Lane::Control => match never {},
                 };
                 if link.lane() == Lane::Control {
-                    served.node.set_awaits_dns(to.node_id, false);
+                    cluster.node().set_awaits_dns(to.node_id, false);
                 }
                 if ended.kind() == ErrorKind::Interrupted {
                     // The old connection serves until there is a new one.
@@ -71,13 +72,13 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
             Err(error) => {
                 if error.kind() == ErrorKind::ConnectionRefused && link.lane() == Lane::Control {
                     let mut actions = Actions::default();
-                    served.node.connection_lost(to.node_id, served.clocks.read(), &mut actions);
-                    actions.run(&served.notifiers);
+                    cluster.node().connection_lost(to.node_id, cluster.clocks().read(), &mut actions);
+                    actions.run(cluster.notifiers());
                 }
                 if error.kind() == ErrorKind::PermissionDenied {
                     pause = REJECTED_RETRY_INTERVAL;
                 }
-                note_rejection(&error, &dialer, &port, &served);
+                note_rejection(&error, &dialer, &port, &cluster);
                 let reason = error.to_string();
                 // These errors are normal while the other node starts or stops.
                 let is_away = matches!(
@@ -98,11 +99,11 @@ pub(super) async fn maintain_connection(link: Arc<PeerLink>, dialer: Arc<Dialer>
 }
 
 /// Notifies this node if the peer has rejected it because of its cluster id or its data directory.
-fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, served: &ServingNode) {
+fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, cluster: &Cluster) {
     let Some(cause) = error.get_ref() else { return };
-    let now = served.clocks.read().now;
+    let now = cluster.clocks().read().now;
     if cause.is::<OldCopy>() {
-        served.node.note_rejected_as_old_copy(now);
+        cluster.node().note_rejected_as_old_copy(now);
     } else if let Some(other) = cause.downcast_ref::<OtherCluster>() {
         let has_certificate = dialer.tls.as_ref().is_some_and(|tls| tls.is_required);
         let caller = Caller {
@@ -111,17 +112,17 @@ fn note_rejection(error: &io::Error, dialer: &Dialer, port: &PeerPort, served: &
             is_trusted: port.trusts(has_certificate),
             ..Caller::default()
         };
-        served.node.receive_caller(&caller, now);
+        cluster.node().receive_caller(&caller, now);
     }
 }
 
 /// Completes once two checks in a row show that the peer has received nothing. TCP does not notice if a proxy drops the
 /// bytes.
-async fn watch_arrivals(to: i32, lane: Lane, served: &ServingNode) -> io::Error {
+async fn watch_arrivals(to: i32, lane: Lane, cluster: &Cluster) -> io::Error {
     let mut was_dead = false;
     loop {
         tokio::time::sleep(ARRIVAL_CHECK).await;
-        let is_dead = served.node.is_connection_dead(to, lane);
+        let is_dead = cluster.node().is_connection_dead(to, lane);
         if is_dead && was_dead {
             return io::Error::new(ErrorKind::TimedOut, "the other node gets nothing over it");
         }
@@ -130,15 +131,15 @@ async fn watch_arrivals(to: i32, lane: Lane, served: &ServingNode) -> io::Error 
 }
 
 /// Reports to this node for how long DNS has lacked the address at which the peer was reached. Clients depend on DNS.
-async fn watch_dns(dialer: &Dialer, served: &ServingNode) -> Infallible {
+async fn watch_dns(dialer: &Dialer, cluster: &Cluster) -> Infallible {
     if dialer.awaits_dns().await {
         tracing::info!(node = %dialer.to, "reached another node at an address that DNS does not have yet");
-        served.node.set_awaits_dns(dialer.to.node_id, true);
+        cluster.node().set_awaits_dns(dialer.to.node_id, true);
         while dialer.awaits_dns().await {
             tokio::time::sleep(DNS_CHECK).await;
         }
     }
-    served.node.set_awaits_dns(dialer.to.node_id, false);
+    cluster.node().set_awaits_dns(dialer.to.node_id, false);
     std::future::pending().await
 }
 

@@ -15,6 +15,7 @@ use highwater_node::calls::{PeerRequest, RequestEnvelope};
 use highwater_node::limits::PEER_FRAME_BYTES;
 use highwater_node::{Formation, PeerAccess};
 use highwater_services::base::actions::Actions;
+use highwater_services::cluster::Cluster;
 use highwater_services::config::PeerAddress;
 use highwater_storage::disk_queue::DiskWork;
 use hyper_util::rt::TokioIo;
@@ -32,7 +33,7 @@ use super::connections::Connections;
 use super::dialer::Dialer;
 use super::hello::wrong_node;
 use super::tls::{ConnectionHandle, PeerStream, PeerTls};
-use super::{PEER_TIMEOUT, PeerPort, PortState, ServingNode};
+use super::{PEER_TIMEOUT, PeerPort, PortState};
 
 const METHOD: &str = "/highwater.Peer/Call";
 /// The headers in which a request names the node and the cluster that it is meant for.
@@ -179,32 +180,33 @@ impl Service<http::Uri> for Connector {
 
 /// Sends queued requests to other nodes, all of them concurrently. This node answers its own. The node also wakes this task
 /// when its list of nodes has changed.
-pub(super) async fn send_calls(peers: Arc<PeerClients>, mut connections: Option<Connections>, served: ServingNode) {
-    let own = served.node.identity().node_id;
+pub(super) async fn send_calls(peers: Arc<PeerClients>, mut connections: Option<Connections>, cluster: Cluster) {
+    let own = cluster.node().identity().node_id;
     loop {
-        served.notifiers.calls.notified().await;
+        cluster.notifiers().calls.notified().await;
         // Tasks that are ready go first, so that the loads of many queues share a request. Each request that arrives beside
         // others takes a thread of the other node.
         tokio::task::yield_now().await;
-        connections.iter_mut().for_each(|connections| connections.update(&served));
+        connections.iter_mut().for_each(|connections| connections.update(&cluster));
         let mut actions = Actions::default();
-        let calls = served.node.take_requests(served.clocks.read(), &mut actions);
-        actions.run(&served.notifiers);
+        let calls = cluster.node().take_requests(cluster.clocks().read(), &mut actions);
+        actions.run(cluster.notifiers());
         for call in calls {
             let peers = Arc::clone(&peers);
-            let served = served.clone();
+            let cluster = cluster.clone();
             tokio::spawn(async move {
                 let answer = if call.to == own {
                     let mut actions = Actions::default();
-                    let answer = served.node.answer_request(&call.request, None, served.clocks.read(), &mut actions);
-                    actions.run(&served.notifiers);
+                    let answer =
+                        cluster.node().answer_request(&call.request, None, cluster.clocks().read(), &mut actions);
+                    actions.run(cluster.notifiers());
                     Some(answer.await)
                 } else {
                     peers.call(call.to, call.request).await.ok()
                 };
                 let mut actions = Actions::default();
-                served.node.receive_response(call.id, answer, &mut actions);
-                actions.run(&served.notifiers);
+                cluster.node().receive_response(call.id, answer, &mut actions);
+                actions.run(cluster.notifiers());
             });
         }
     }
@@ -215,8 +217,8 @@ pub(super) async fn serve(mut accepted: mpsc::Receiver<io::Result<PeerStream>>, 
     let incoming = futures_util::stream::poll_fn(move |context| accepted.poll_recv(context));
     let server = tonic::transport::Server::builder().http2_keepalive_interval(Some(PEER_TIMEOUT));
     let mut server = server.http2_keepalive_timeout(Some(PEER_TIMEOUT));
-    let served = server.add_service(PeerService(port)).serve_with_incoming(incoming).await;
-    if let Err(error) = served {
+    let cluster = server.add_service(PeerService(port)).serve_with_incoming(incoming).await;
+    if let Err(error) = cluster {
         tracing::error!(%error, "gRPC server for other nodes failed");
     }
 }
@@ -240,9 +242,9 @@ impl PeerService {
     fn misdirection<B>(&self, request: &http::Request<B>) -> Option<String> {
         let header = |name| request.headers().get(name)?.to_str().ok();
         let own = self.0.own;
-        let served = self.0.serving_node();
-        if let Some((wanted, served)) = header(WANTED_CLUSTER).zip(served.as_ref()) {
-            let cluster_id = served.node.identity().cluster_id;
+        let cluster = self.0.serving_node();
+        if let Some((wanted, cluster)) = header(WANTED_CLUSTER).zip(cluster.as_ref()) {
+            let cluster_id = cluster.node().identity().cluster_id;
             if wanted.parse::<Uuid>().ok() != Some(cluster_id) {
                 return Some(format!("node {own} belongs to cluster {cluster_id}, not to cluster {wanted}"));
             }
@@ -252,7 +254,7 @@ impl PeerService {
             // Older releases name only the address that they have for the node.
             None => {
                 let address = request.uri().authority()?.as_str();
-                let nodes = served?.node.node_addresses();
+                let nodes = cluster?.node.node_addresses();
                 let listed = nodes.iter().filter(|(_, listed)| *listed == address).map(|(node_id, _)| *node_id);
                 listed.min_by_key(|node_id| *node_id != own)?
             }
@@ -322,8 +324,8 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
         let sender = request.extensions().get::<ConnectionHandle>().cloned().unwrap_or_default().sender;
         let process = sending_process(&request);
         let request = request.into_inner();
-        let served = match self.0.state.read().as_ref() {
-            Some(PortState::Node(served)) => served.clone(),
+        let cluster = match self.0.state.read().as_ref() {
+            Some(PortState::Node(cluster)) => cluster.clone(),
             Some(PortState::Forming(formation)) => {
                 let answer = formation.introduction();
                 return Box::pin(async move { Ok(Response::new(answer)) });
@@ -331,7 +333,7 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
             None => return Box::pin(async { Err(Status::unavailable("the node is starting")) }),
         };
         if let Some((node_id, incarnation)) = process
-            && !is_allowed(&request, served.node.peer_access(node_id, incarnation))
+            && !is_allowed(&request, cluster.node().peer_access(node_id, incarnation))
         {
             let reason = format!("node {} has no connection to this process of node {node_id}", self.0.own);
             return Box::pin(async { Err(Status::failed_precondition(reason)) });
@@ -339,11 +341,12 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
         Box::pin(async move {
             // Some requests read from the disk.
             let answering = tokio::task::spawn_blocking(move || {
-                let sender = sender.among(&served.node.node_addresses());
+                let sender = sender.among(&cluster.node().node_addresses());
                 let mut actions = Actions::default();
-                let answer = DiskWork::Replication
-                    .run(|| served.node.answer_request(&request, sender.known(), served.clocks.read(), &mut actions));
-                actions.run(&served.notifiers);
+                let answer = DiskWork::Replication.run(|| {
+                    cluster.node().answer_request(&request, sender.known(), cluster.clocks().read(), &mut actions)
+                });
+                actions.run(cluster.notifiers());
                 answer
             });
             let answer = answering.await.map_err(|_| Status::internal("the request handler panicked"))?;

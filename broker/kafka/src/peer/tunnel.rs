@@ -58,9 +58,9 @@ impl PeerPort {
 
     /// Opens a connection to another node, which serves it with the permissions of an HTTP caller.
     async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
-        let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
+        let cluster = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
-        let mut hello = Hello::of(&served.node, node_id, Lane::Control);
+        let mut hello = Hello::of(cluster.node(), node_id, Lane::Control);
         // The caller's names need the space, and only a process that the other node has reached gets a tunnel.
         hello.history = None;
         let TokenGroups { names, is_incomplete } = &caller.token_groups;
@@ -98,7 +98,7 @@ impl PeerPort {
         let Some(delegate) = self.delegate.get() else {
             return write_message(&mut stream, &answer("it is starting")).await;
         };
-        let config = &delegate.shell.config;
+        let config = delegate.server.config();
         if caller.session().is_anonymous() && config.identifies_clients() && !config.security.reports_only {
             return write_message(&mut stream, &answer("it needs a login: use the HTTP port of that node")).await;
         }
@@ -129,7 +129,7 @@ impl Delegate {
         // would time out whenever the host is busy.
         let open = move |node_id| runtime.spawn(delegate.clone().open(peers.clone(), node_id, caller.clone()));
         let connector = Connector {
-            home: self.shell.node.identity().node_id,
+            home: self.server.node().identity().node_id,
             user,
             open: Box::new(move |node_id| Box::pin(open(node_id).map(|opened| opened?))),
         };
@@ -145,14 +145,15 @@ impl Delegate {
         caller: Delegation,
     ) -> io::Result<Box<dyn Duplex>> {
         let (near, mut far) = tokio::io::duplex(DELEGATED_BUFFER_BYTES);
-        if node_id == self.shell.node.identity().node_id {
+        if node_id == self.server.node().identity().node_id {
             tokio::spawn(self.serve(Box::new(far), caller));
             return Ok(Box::new(near));
         }
         let peers = peers.ok_or_else(|| io::Error::other("it is not in this cluster"))?;
         let counted = self
-            .shell
-            .budget
+            .server
+            .limits()
+            .budget()
             .tunnel()
             .await
             .map_err(|reason| io::Error::other(format!("too many connections: {reason}")))?;
@@ -175,7 +176,7 @@ impl Delegate {
 
     /// Completes when a node is considered unreachable, because nothing has been heard from it.
     async fn silent(&self, node_id: i32) {
-        while self.shell.node.is_alive(node_id) {
+        while self.server.node().is_alive(node_id) {
             tokio::time::sleep(TUNNEL_CHECK).await;
         }
     }

@@ -8,14 +8,15 @@ use bytes::BytesMut;
 use highwater_client::embedded::Duplex;
 use highwater_core::controller::security::NODE_PRINCIPAL;
 use highwater_core::controller::subscriptions::Owner;
+use highwater_features::server::Server;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::security::Session;
-use highwater_services::shell::{RemoteClient, Shell};
 use tokio::sync::watch;
 
 use super::connection;
 use super::listener::new_client;
 use super::transport::Transport;
+use crate::api::request::remote_client::RemoteClient;
 
 /// The HTTP caller, or the node itself, whose permissions an internal connection uses.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -63,16 +64,16 @@ impl Delegation {
 /// A running node, which serves the Kafka connections that act for HTTP callers.
 #[derive(Clone)]
 pub struct Delegate {
-    pub shell: Arc<Shell>,
+    pub server: Arc<Server>,
     pub stopping: watch::Receiver<bool>,
 }
 
 impl Delegate {
     /// Serves a connection until it is closed.
     pub(crate) async fn serve(self, stream: Box<dyn Duplex>, caller: Delegation) {
-        let client = RemoteClient { is_delegated: true, ..new_client(&self.shell, caller.address, 0) };
+        let client = RemoteClient { is_delegated: true, ..new_client(&self.server, caller.address, 0) };
         let session = Arc::new(caller.session());
-        connection::serve(Transport::delegated(stream), BytesMut::new(), self.shell, client, session, self.stopping)
+        connection::serve(Transport::delegated(stream), BytesMut::new(), self.server, client, session, self.stopping)
             .await;
     }
 }

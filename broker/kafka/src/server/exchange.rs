@@ -8,11 +8,11 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use highwater_common::sso::ACCESS_TOKEN_SEPARATOR;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
+use highwater_features::server::Server;
 use highwater_protocol::error::DecodeError;
 use highwater_services::config::{LoginSettings, SaslMechanism};
 use highwater_services::security::AccessToken;
 use highwater_services::security::session::Proof;
-use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 
 use super::scram::{self, Challenge, ClientFirst};
@@ -102,20 +102,20 @@ impl SaslExchange {
     /// Handles the client's next message.
     pub(crate) async fn next(
         self,
-        shell: &Shell,
+        server: &Server,
         address: IpAddr,
         settings: &LoginSettings,
         message: &[u8],
     ) -> Result<SaslStep, SaslFailure> {
         match self {
-            Self::Plain => plain(shell, address, settings, message).await,
-            Self::ScramFirst(mechanism) => scram_first(shell, mechanism, message),
+            Self::Plain => plain(server, address, settings, message).await,
+            Self::ScramFirst(mechanism) => scram_first(server, mechanism, message),
             Self::ScramLast { user, proof, challenge } => match (challenge.verify(message), proof) {
                 (Ok(message), Some(proof)) => Ok(done(message.into_bytes(), user, proof)),
                 (Err(error), Some(_)) => Err(SaslFailure::of_user(user, error)),
                 (_, None) => Err(SaslFailure::of_user(user, LoginError::UnknownUser)),
             },
-            Self::Token => match token(shell, settings, message).await {
+            Self::Token => match token(server, settings, message).await {
                 Ok(done) => Ok(done),
                 Err(reason) => Ok(SaslStep::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
             },
@@ -125,10 +125,10 @@ impl SaslExchange {
 }
 
 /// Answers the first SCRAM message. An unknown user gets a challenge, too, and fails only at the last message.
-fn scram_first(shell: &Shell, mechanism: ScramMechanism, message: &[u8]) -> Result<SaslStep, SaslFailure> {
+fn scram_first(server: &Server, mechanism: ScramMechanism, message: &[u8]) -> Result<SaslStep, SaslFailure> {
     let first = ClientFirst::parse(message).map_err(SaslFailure::without_user)?;
 
-    let image = shell.image();
+    let image = server.image();
     let stored = image.security.credentials.get(&first.user, mechanism);
     let proof = stored.map(|credential| password_proof(mechanism, credential));
     let credential = match stored {
@@ -147,7 +147,7 @@ fn scram_first(shell: &Shell, mechanism: ScramMechanism, message: &[u8]) -> Resu
 
 /// Checks `[name] NUL user NUL password` (RFC 4616).
 async fn plain(
-    shell: &Shell,
+    server: &Server,
     address: IpAddr,
     LoginSettings { users, .. }: &LoginSettings,
     message: &[u8],
@@ -170,8 +170,8 @@ async fn plain(
         return Ok(done(Vec::new(), user, Proof::Settings));
     }
 
-    let image = shell.image();
-    if let Some((mechanism, credential)) = shell.passwords.fits(&image, address, &user, password).await {
+    let image = server.image();
+    if let Some((mechanism, credential)) = server.security().passwords().fits(&image, address, &user, password).await {
         return Ok(done(Vec::new(), user, password_proof(mechanism, &credential)));
     }
 
@@ -181,7 +181,7 @@ async fn plain(
 }
 
 /// Checks a token (RFC 7628).
-async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Result<SaslStep, LoginError> {
+async fn token(server: &Server, settings: &LoginSettings, message: &[u8]) -> Result<SaslStep, LoginError> {
     let Some((claimed_user, token)) = std::str::from_utf8(message).ok().and_then(parse_token) else {
         return Err(LoginError::Malformed("the OAUTHBEARER message is not n,[a=NAME],^Aauth=Bearer TOKEN^A^A"));
     };
@@ -193,16 +193,18 @@ async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Resul
     };
 
     let settings = settings.tokens.as_ref().ok_or(LoginError::Mechanism)?;
-    let checker = shell.tokens.get(settings).ok_or(LoginError::Mechanism)?;
-    let (token, claims) = checker.check(token, &shell.clocks).await.map_err(LoginError::Token)?;
+    let checker = server.security().tokens().get(settings).ok_or(LoginError::Mechanism)?;
+    let (token, claims) = checker.check(token, server.cluster().clocks()).await.map_err(LoginError::Token)?;
     // Without single sign-on, tokens are checked as Kafka does it.
-    if shell.config.sso.is_some() {
+    if server.config().sso.is_some() {
         settings.check_email(&claims).map_err(LoginError::Token)?;
     }
     if claimed_user.is_some_and(|claimed| claimed != token.user) {
         return Err(LoginError::OtherUser);
     }
-    let proof = Proof::Token(shell.provider.holder(shell.config.sso.as_ref(), settings, &claims, access_token).await);
+    let proof = Proof::Token(
+        server.security().provider().holder(server.config().sso.as_ref(), settings, &claims, access_token).await,
+    );
     Ok(SaslStep::Done { message: Vec::new(), user: token.user, proof, lifetime: Some(token.lifetime) })
 }
 

@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
+use highwater_features::server::Server;
 use highwater_keystore::Flaw;
 use highwater_protocol::error::DecodeError;
 use highwater_services::base::budget::counted_as;
 use highwater_services::base::sockets::ClientSocket;
 use highwater_services::config::LoginSettings;
 use highwater_services::security::Session;
-use highwater_services::shell::{RemoteClient, Shell};
 use highwater_services::tls::TLS_HANDSHAKE;
 use highwater_services::tls::certificate::Certificate;
 use parking_lot::Mutex;
@@ -33,6 +33,7 @@ use super::limits::{
 use super::login;
 use super::proxy::{self, ProxyError};
 use super::transport::Transport;
+use crate::api::request::remote_client::RemoteClient;
 
 /// Why a connection ends before its first request.
 #[derive(Debug, thiserror::Error)]
@@ -107,7 +108,7 @@ pub(super) async fn prepare(
     stream: ClientSocket,
     client: RemoteClient,
     entrance: &Entrance,
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
 ) -> Option<(Transport, Session)> {
     if entrance.certificate.is_none() && entrance.login.is_none() {
         return Some((Transport::Plain(stream), Session::anonymous(client.address.ip())));
@@ -116,7 +117,7 @@ pub(super) async fn prepare(
     let outcome = match Unfinished::start(entrance, client.address.ip()) {
         Some(unfinished) => {
             let entered = tokio::select! {
-                entered = timeout(HANDSHAKE_TIME, enter(stream, client, entrance, shell)) => {
+                entered = timeout(HANDSHAKE_TIME, enter(stream, client, entrance, server)) => {
                     entered.unwrap_or(Err(HandshakeError::TooSlow))
                 }
                 () = unfinished.ended.notified() => Err(HandshakeError::TooMany),
@@ -135,7 +136,7 @@ pub(super) async fn prepare(
         // Probes of load balancers do this all day.
         Err(HandshakeError::ByClient | HandshakeError::Login) => None,
         Err(reason) => {
-            shell.metrics.connections_closed.fetch_add(1, Ordering::Relaxed);
+            server.telemetry().metrics().connections_closed.fetch_add(1, Ordering::Relaxed);
             entrance.report_closed(client.address, &reason);
             None
         }
@@ -163,7 +164,7 @@ async fn enter(
     stream: ClientSocket,
     client: RemoteClient,
     entrance: &Entrance,
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
 ) -> Result<(Transport, Session), HandshakeError> {
     let mut first = [0; proxy::START_BYTES];
     match timeout(FIRST_BYTE_TIME, stream.tcp().peek(&mut first)).await {
@@ -173,7 +174,7 @@ async fn enter(
         Ok(Ok(_)) => {}
     }
 
-    let may_be_anyone = shell.config.security.reports_only;
+    let may_be_anyone = server.config().security.reports_only;
     let anonymous = || Session::anonymous(client.address.ip());
     let (mut stream, known) = match (&entrance.certificate, first[0] == TLS_HANDSHAKE) {
         (Some(certificate), true) => start_tls(stream, client, certificate).await?,
@@ -191,11 +192,11 @@ async fn enter(
     };
 
     let session = match (&entrance.login, known) {
-        (Some(settings), Some(known)) if settings.accepts_certificates => reported(known, shell, client),
+        (Some(settings), Some(known)) if settings.accepts_certificates => reported(known, server, client),
         // Who wants to log in may do so on the live connection.
         (Some(_), None) if may_be_anyone => anonymous(),
-        (Some(settings), _) => login::log_in(&mut stream, shell, client, settings).await?,
-        (None, Some(known)) => reported(known, shell, client),
+        (Some(settings), _) => login::log_in(&mut stream, server, client, settings).await?,
+        (None, Some(known)) => reported(known, server, client),
         (None, None) => anonymous(),
     };
     Ok((stream, session))
@@ -208,8 +209,8 @@ async fn close_in_order(mut stream: ClientSocket) -> io::Result<()> {
     tokio::io::copy(&mut stream.take(HANDSHAKE_BYTES as u64), &mut tokio::io::sink()).await.map(drop)
 }
 
-fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {
-    login::report_success(shell, client, &session);
+fn reported(session: Session, server: &Server, client: RemoteClient) -> Session {
+    login::report_success(server, client, &session);
     session
 }
 

@@ -8,13 +8,12 @@ use std::time::Duration;
 use bytes::BytesMut;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::txn::Connection;
+use highwater_features::server::Server;
 use highwater_services::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use highwater_services::base::counters::Metrics;
 use highwater_services::base::meters::BURST;
 use highwater_services::base::platform;
 use highwater_services::base::sockets::ClientSocket;
-use highwater_services::memory_users;
-use highwater_services::shell::{RemoteClient, Shell};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
@@ -22,6 +21,7 @@ use super::handshake::{self, Entrance};
 use super::limits::{LISTEN_BACKLOG, OPERATOR_GRACE, PROXY_GRACE};
 use super::transport::Transport;
 use super::{connection, neighbour, operator, proxy};
+use crate::api::request::remote_client::RemoteClient;
 
 /// Counts the connections of all listeners.
 static ACCEPTED: AtomicU64 = AtomicU64::new(0);
@@ -31,7 +31,7 @@ pub async fn accept(
     socket: TcpListener,
     listener: usize,
     entrance: Arc<Entrance>,
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     mut stopping: watch::Receiver<bool>,
 ) {
     loop {
@@ -48,7 +48,7 @@ pub async fn accept(
                 continue;
             }
         };
-        if shell.node.is_deposed() {
+        if server.node().is_deposed() {
             // The client tries another node.
             continue;
         }
@@ -59,11 +59,11 @@ pub async fn accept(
             address,
             listener,
             entrance: Arc::clone(&entrance),
-            shell: Arc::clone(&shell),
+            server: Arc::clone(&server),
             stopping: stopping.clone(),
         };
-        if shell.config.proxy.expects_header(&shell.config.listeners[listener].name, address.ip()) {
-            let counted = shell.budget.socket(PortKind::Kafka).await;
+        if server.config().proxy.expects_header(&server.config().listeners[listener].name, address.ip()) {
+            let counted = server.limits().budget().socket(PortKind::Kafka).await;
             tokio::spawn(accepted.start_after_header(counted));
         } else {
             accepted.start().await;
@@ -77,7 +77,7 @@ struct NewConnection {
     address: SocketAddr,
     listener: usize,
     entrance: Arc<Entrance>,
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     stopping: watch::Receiver<bool>,
 }
 
@@ -100,20 +100,20 @@ impl NewConnection {
 
     /// Serves the connection in a task of its own, if the limits allow that.
     async fn start(self) {
-        let Self { stream, address, listener, entrance, shell, mut stopping } = self;
-        let (admission, wait) = match admit(&shell, &stream, address) {
+        let Self { stream, address, listener, entrance, server, mut stopping } = self;
+        let (admission, wait) = match admit(&server, &stream, address) {
             Ok(admitted) => admitted,
-            Err(reason) => return report_rejection(&shell, address, &reason),
+            Err(reason) => return report_rejection(&server, address, &reason),
         };
-        let socket = shell.budget.socket(PortKind::Kafka).await;
+        let socket = server.limits().budget().socket(PortKind::Kafka).await;
         if admission.is_err() {
             socket.yield_after(OPERATOR_GRACE);
         }
 
-        let follows = shell.config.listeners[listener].follows_client;
+        let follows = server.config().listeners[listener].follows_client;
         let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
-        let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
-        let slot = admission.map(|claim| ConnectionSlot::new(&shell, claim));
+        let client = RemoteClient { reached_at, ..new_client(&server, address, listener) };
+        let slot = admission.map(|claim| ConnectionSlot::new(&server, claim));
 
         tokio::spawn(async move {
             let entering = async {
@@ -121,11 +121,11 @@ impl NewConnection {
                     tokio::time::sleep(wait).await;
                 }
                 let (mut stream, session) =
-                    handshake::prepare(ClientSocket::new(stream), client, &entrance, &shell).await?;
+                    handshake::prepare(ClientSocket::new(stream), client, &entrance, &server).await?;
                 let (slot, first_bytes) = match slot {
                     Ok(slot) => (slot, BytesMut::new()),
-                    Err(reason) => admit_operator(&shell, &mut stream).await.or_else(|| {
-                        report_rejection(&shell, address, &reason);
+                    Err(reason) => admit_operator(&server, &mut stream).await.or_else(|| {
+                        report_rejection(&server, address, &reason);
                         None
                     })?,
                 };
@@ -139,7 +139,7 @@ impl NewConnection {
             let Some((stream, session, slot, first_bytes)) = entered else { return };
 
             socket.keep();
-            connection::serve(stream, first_bytes, shell, client, Arc::new(session), stopping).await;
+            connection::serve(stream, first_bytes, server, client, Arc::new(session), stopping).await;
             drop(slot);
         });
     }
@@ -148,52 +148,53 @@ impl NewConnection {
 /// Counts a new connection against all limits, and returns how long it has to wait. The inner error is for a connection beyond the
 /// limits that may still come from an operator.
 fn admit(
-    shell: &Shell,
+    server: &Server,
     stream: &TcpStream,
     address: SocketAddr,
 ) -> Result<(Result<Claim, ConnectionLimit>, Duration), ConnectionLimit> {
-    let limits = shell.connection_limits(address.ip());
-    let may_be_operator = || limits.allows_address() && operator::is_on_node_host(&shell.budget, stream, address);
-    let admission = match shell.budget.claim(PortKind::Kafka, address.ip(), limits) {
+    let limits = server.limits().connection_limits(address.ip());
+    let may_be_operator =
+        || limits.allows_address() && operator::is_on_node_host(server.limits().budget(), stream, address);
+    let admission = match server.limits().budget().claim(PortKind::Kafka, address.ip(), limits) {
         Err(reason) if !may_be_operator() => return Err(reason),
         admission => admission,
     };
-    Ok((admission, time_to_wait(shell, address.ip())?))
+    Ok((admission, time_to_wait(server, address.ip())?))
 }
 
 /// Admits a connection beyond the limits if it comes from the command line. Returns its slot and the bytes read so far.
-async fn admit_operator(shell: &Shell, stream: &mut Transport) -> Option<(ConnectionSlot, BytesMut)> {
+async fn admit_operator(server: &Server, stream: &mut Transport) -> Option<(ConnectionSlot, BytesMut)> {
     let first_bytes = operator::identify(stream).await?;
-    let claim = shell.budget.claim_for_operator()?;
-    Some((ConnectionSlot::new(shell, claim), first_bytes))
+    let claim = server.limits().budget().claim_for_operator()?;
+    Some((ConnectionSlot::new(server, claim), first_bytes))
 }
 
-fn report_rejection(shell: &Shell, client: SocketAddr, limit: &ConnectionLimit) {
-    let reason = memory_users::rejection(shell, limit);
+fn report_rejection(server: &Server, client: SocketAddr, limit: &ConnectionLimit) {
+    let reason = server.memory_users().rejection(limit);
     tracing::warn!(%client, %reason, "too many connections; closed a new one");
 }
 
 /// Returns the client of a connection that opens now.
-pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) -> RemoteClient {
-    let connection = Connection { opened: shell.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
+pub(super) fn new_client(server: &Server, address: SocketAddr, listener: usize) -> RemoteClient {
+    let connection = Connection { opened: server.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
     RemoteClient { address, connection, listener, reached_at: None, has_fetched: false, is_delegated: false }
 }
 
 /// Charges a new connection to its address's connection rate quota. Returns how long the connection has to wait.
-fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLimit> {
-    let image = shell.image();
+fn time_to_wait(server: &Server, address: IpAddr) -> Result<Duration, ConnectionLimit> {
+    let image = server.image();
     let quota = image.security.quotas.of_address(address, counted_as(address));
     let Some((sharing, rate)) = quota else { return Ok(Duration::ZERO) };
     let meter = (sharing, QuotaKey::ConnectionCreationRate);
 
     // A charge of nothing tells how long the wait is already, so a rejected connection does not make it longer.
-    let backlog = shell.meters.charge(meter.clone(), rate, 0.0, shell.clocks.uptime());
+    let backlog = server.limits().charge(meter.clone(), rate, 0.0);
     if backlog >= BURST {
         return Err(ConnectionLimit::Rate(rate));
     }
 
-    let wait = shell.meters.charge(meter, rate, 1.0, shell.clocks.uptime());
-    shell.metrics.count_throttled(QuotaKey::ConnectionCreationRate, wait);
+    let wait = server.limits().charge(meter, rate, 1.0);
+    server.telemetry().metrics().count_throttled(QuotaKey::ConnectionCreationRate, wait);
     Ok(wait)
 }
 
@@ -204,9 +205,9 @@ struct ConnectionSlot {
 }
 
 impl ConnectionSlot {
-    fn new(shell: &Shell, claim: Claim) -> Self {
-        shell.metrics.connections.fetch_add(1, Ordering::Relaxed);
-        Self { metrics: Arc::clone(&shell.metrics), _claim: claim }
+    fn new(server: &Server, claim: Claim) -> Self {
+        server.telemetry().metrics().connections.fetch_add(1, Ordering::Relaxed);
+        Self { metrics: Arc::clone(server.telemetry().metrics()), _claim: claim }
     }
 }
 

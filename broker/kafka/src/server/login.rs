@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use highwater_features::server::Server;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
@@ -16,7 +17,6 @@ use highwater_protocol::message::{
 use highwater_protocol::wire::{Chunk, Reader};
 use highwater_services::config::{LoginSettings, SaslMechanism};
 use highwater_services::security::{AuditEvent, EventKind, Login, Session};
-use highwater_services::shell::{RemoteClient, Shell};
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
@@ -29,6 +29,7 @@ use super::limits::{
 use super::listener::new_client;
 use super::transport::Transport;
 use crate::api;
+use crate::api::request::remote_client::RemoteClient;
 use crate::api::request::response::Response;
 
 /// Bounds the memory that unknown clients can fill with large tokens.
@@ -63,7 +64,7 @@ pub(super) struct FailedLogin {
 
 impl FailedLogin {
     /// Reports the failed login with its reason, which the client does not learn.
-    pub(super) fn report(&self, shell: &Shell, client: RemoteClient) {
+    pub(super) fn report(&self, server: &Server, client: RemoteClient) {
         if let LoginError::RejectedBefore = self.reason {
             return;
         }
@@ -72,31 +73,31 @@ impl FailedLogin {
             LoginError::UnknownUser => "unknown user",
             _ => "rejected",
         };
-        shell.metrics.count_login(self.mechanism.map_or("none", SaslMechanism::name), outcome);
+        server.telemetry().metrics().count_login(self.mechanism.map_or("none", SaslMechanism::name), outcome);
         let principal = self.user.as_ref().map(|user| format!("User:{user}"));
         let event = event(client, principal, self.mechanism.map(SaslMechanism::name));
-        shell.audit.record(event.with_outcome(Some(&self.reason)));
+        server.security().audit().record(event.with_outcome(Some(&self.reason)));
     }
 }
 
 /// Reports a successful login, if the audit log has them.
-pub(super) fn report_success(shell: &Shell, client: RemoteClient, session: &Session) {
-    if shell.audit.settings.has_logins {
+pub(super) fn report_success(server: &Server, client: RemoteClient, session: &Session) {
+    if server.security().audit().settings.has_logins {
         let event = event(client, Some(session.principal.clone()), Some(session.proven_by()))
             .with_name(session.name.as_deref());
-        shell.audit.record(event.with_outcome(None::<LoginError>));
+        server.security().audit().record(event.with_outcome(None::<LoginError>));
     }
 }
 
 /// Reports a single sign-on, by its user and that user's name, or by the reason for its failure.
-pub fn report_sign_on(shell: &Shell, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
+pub fn report_sign_on(server: &Server, address: SocketAddr, outcome: Result<(&str, Option<&str>), &String>) {
     let mechanism = SaslMechanism::OauthBearer.name();
-    shell.metrics.count_login(mechanism, if outcome.is_ok() { "ok" } else { "rejected" });
-    if outcome.is_err() || shell.audit.settings.has_logins {
+    server.telemetry().metrics().count_login(mechanism, if outcome.is_ok() { "ok" } else { "rejected" });
+    if outcome.is_err() || server.security().audit().settings.has_logins {
         let principal = outcome.ok().map(|(user, _)| format!("User:{user}"));
         let name = outcome.ok().and_then(|(_, name)| name);
-        let event = event(new_client(shell, address, 0), principal, Some(mechanism)).with_name(name);
-        shell.audit.record(event.with_outcome(outcome.err()));
+        let event = event(new_client(server, address, 0), principal, Some(mechanism)).with_name(name);
+        server.security().audit().record(event.with_outcome(outcome.err()));
     }
 }
 
@@ -123,7 +124,7 @@ impl From<DecodeError> for FailedLogin {
 /// Answers a client's requests until it is authenticated.
 pub(super) async fn log_in(
     stream: &mut Transport,
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     client: RemoteClient,
     settings: &LoginSettings,
 ) -> Result<Session, HandshakeError> {
@@ -134,8 +135,8 @@ pub(super) async fn log_in(
         let limit = if has_token { TOKEN_REQUEST_BYTES } else { LOGIN_REQUEST_BYTES };
         let (frame, _permit) = read_frame(stream, limit).await?;
         let reply = match started {
-            Some(started) => started.next(shell, client, settings, frame).await,
-            None => first_request(shell, client, settings, frame, &mut knows_versions),
+            Some(started) => started.next(server, client, settings, frame).await,
+            None => first_request(server, client, settings, frame, &mut knows_versions),
         };
         match reply {
             Ok(Reply::Next(response, next)) => {
@@ -143,15 +144,15 @@ pub(super) async fn log_in(
                 started = next;
             }
             Ok(Reply::Done(response, session)) => {
-                report_success(shell, client, &session);
+                report_success(server, client, &session);
                 write(stream, response).await?;
                 return Ok(session);
             }
             Err(failed) => {
-                failed.report(shell, client);
+                failed.report(server, client);
                 // A second cluster lacks the users of the first. Clients give up after a rejected login, but try their other
                 // bootstrap addresses after a closed connection.
-                if !shell.node.is_second_cluster() {
+                if !server.node().is_second_cluster() {
                     write(stream, failed.response).await?;
                 }
                 return Err(HandshakeError::Login);
@@ -164,21 +165,21 @@ pub(super) async fn log_in(
 /// Checks a login of a single message at one listener after the other, and reports its outcome. Returns the client, and how long
 /// the login lasts.
 pub async fn log_in_at_once(
-    shell: &Shell,
+    server: &Server,
     address: SocketAddr,
     listeners: &[&LoginSettings],
     mechanism: SaslMechanism,
     message: &[u8],
 ) -> Option<(Session, Option<Duration>)> {
-    let client = new_client(shell, address, 0);
+    let client = new_client(server, address, 0);
     let mut failure = SaslFailure::without_user(LoginError::Mechanism);
     for settings in listeners {
-        failure = match SaslExchange::start(mechanism).next(shell, address.ip(), settings, message).await {
+        failure = match SaslExchange::start(mechanism).next(server, address.ip(), settings, message).await {
             Ok(SaslStep::Done { user, proof, lifetime, .. }) => {
                 let login = Login { mechanism, user, proof, at: Instant::now(), ends: None };
-                shell.metrics.count_login(mechanism.name(), "ok");
+                server.telemetry().metrics().count_login(mechanism.name(), "ok");
                 let session = Session::logged_in(address.ip(), login);
-                report_success(shell, client, &session);
+                report_success(server, client, &session);
                 return Some((session, lifetime));
             }
             Ok(SaslStep::Rejected(_, _, reason)) => SaslFailure::without_user(reason),
@@ -189,13 +190,13 @@ pub async fn log_in_at_once(
 
     let SaslFailure { user, reason } = failure;
     let failed = FailedLogin { response: Response::default(), user, mechanism: Some(mechanism), reason };
-    failed.report(shell, client);
+    failed.report(server, client);
     None
 }
 
 /// Handles a request before the client has chosen a mechanism.
 fn first_request(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     client: RemoteClient,
     settings: &LoginSettings,
     frame: BytesMut,
@@ -208,7 +209,7 @@ fn first_request(
         Some(ApiKey::ApiVersions) if !*knows_versions => {
             let (low, high) = ApiKey::ApiVersions.versions();
             *knows_versions = (low..=high).contains(&header.version);
-            Ok(Reply::Next(api::list_versions(shell, client, header, reader)?, None))
+            Ok(Reply::Next(api::list_versions(server, client, header, reader)?, None))
         }
         Some(ApiKey::SaslHandshake) => StartedLogin::start(settings, &header, reader),
         _ => Err(LoginError::OutOfTurn(header.key).into()),
@@ -287,7 +288,7 @@ impl StartedLogin {
     /// Handles SaslAuthenticate, or a bare message.
     pub(super) async fn next(
         self,
-        shell: &Arc<Shell>,
+        server: &Arc<Server>,
         client: RemoteClient,
         settings: &LoginSettings,
         frame: BytesMut,
@@ -298,7 +299,7 @@ impl StartedLogin {
             let response = header.as_ref().map(|header| rejection(header, mechanism)).unwrap_or_default();
             Err(FailedLogin { response, user, mechanism: Some(mechanism), reason })
         };
-        match exchange.next(shell, client.address.ip(), settings, &message).await {
+        match exchange.next(server, client.address.ip(), settings, &message).await {
             Ok(SaslStep::Challenge(message, exchange)) => {
                 let next = Self { mechanism, exchange, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
@@ -306,7 +307,7 @@ impl StartedLogin {
             Ok(SaslStep::Rejected(message, exchange, reason)) => {
                 let failed =
                     FailedLogin { response: Response::default(), user: None, mechanism: Some(mechanism), reason };
-                failed.report(shell, client);
+                failed.report(server, client);
                 let next = Self { mechanism, exchange, is_bare, renews };
                 Ok(Reply::Next(reply(header.as_ref(), message, None), Some(next)))
             }
@@ -318,7 +319,7 @@ impl StartedLogin {
                 let longest = settings.session_times.get(&mechanism).copied();
                 let time = longest.into_iter().chain(lifetime).min();
                 let login = Login { mechanism, user, proof, at: now, ends: time.map(|time| now + time) };
-                shell.metrics.count_login(mechanism.name(), "ok");
+                server.telemetry().metrics().count_login(mechanism.name(), "ok");
                 let session = Session::logged_in(client.address.ip(), login);
                 Ok(Reply::Done(reply(header.as_ref(), message, time), session))
             }

@@ -7,20 +7,20 @@ use highwater_protocol::limit::{Amount, Fullness};
 
 use super::limits::RECOVERED_PERCENT;
 use super::used;
-use crate::shell::Shell;
+use crate::cluster::Cluster;
 
 /// The highest fill level that was logged for each prefix and limit, since it last fell well below that limit.
 #[derive(Default)]
 pub(super) struct Reports(BTreeMap<(String, &'static str), Fullness>);
 
 impl Reports {
-    pub(super) fn update(&mut self, shell: &Shell) {
-        let image = shell.image();
+    pub(super) fn update(&mut self, cluster: &Cluster) {
+        let image = cluster.image();
         let before = std::mem::take(&mut self.0);
         for limits in image.limits.iter() {
             for amount in [Amount::Disk, Amount::Schemas] {
                 let Some(limit) = limits.amount(amount) else { continue };
-                let Some(used) = used(shell, &image, limits, amount) else { continue };
+                let Some(used) = used(cluster, &image, limits, amount) else { continue };
                 let key = (limits.prefix.clone(), amount.name());
                 let logged = before.get(&key).copied().unwrap_or(Fullness::Low);
 

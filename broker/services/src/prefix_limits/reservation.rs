@@ -10,7 +10,8 @@ use tokio::time::Instant;
 use super::limits::{REJECTION_MS, RESERVATION_PAUSE_MS};
 use super::measurement::{measure, why_full};
 use crate::base::random;
-use crate::shell::Shell;
+use crate::cluster::Cluster;
+use crate::resource_limits::ResourceLimits;
 
 /// Records that need disk space within all prefix limits of their topic. Their reservations must be kept until the
 /// replica has answered.
@@ -38,36 +39,37 @@ impl<'a> DiskClaim<'a> {
     }
 
     /// Reserves the disk space if that is possible without asking other nodes.
-    pub fn reserve_at_once(&self, shell: &Shell) -> Option<Vec<DiskReservation>> {
-        self.limits.iter().rev().map(|limit| shell.node.disk_account(limit).reserve_on_credit(self.bytes)).collect()
+    pub fn reserve_at_once(&self, cluster: &Cluster) -> Option<Vec<DiskReservation>> {
+        self.limits.iter().rev().map(|limit| cluster.node().disk_account(limit).reserve_on_credit(self.bytes)).collect()
     }
 
     /// Reserves the disk space. After the deadline, it no longer waits for earlier records.
-    pub async fn reserve(&self, shell: &Shell, deadline: Instant) -> Result<Vec<DiskReservation>, NoDisk> {
+    pub async fn reserve(&self, resources: &ResourceLimits, deadline: Instant) -> Result<Vec<DiskReservation>, NoDisk> {
         let mut reservations = Vec::new();
-        // The longest prefix comes first, so that a full one takes no turns of a prefix that it shares with others.
+        // The longest prefix comes first, so that a full one does not hold the lock of a prefix that it shares with others.
         for limit in self.limits.iter().rev() {
-            reservations.push(self.reserve_within(shell, limit, deadline).await?);
+            reservations.push(self.reserve_within(resources, limit, deadline).await?);
         }
         Ok(reservations)
     }
 
     async fn reserve_within(
         &self,
-        shell: &Shell,
+        resources: &ResourceLimits,
         limit: &DiskLimit,
         deadline: Instant,
     ) -> Result<DiskReservation, NoDisk> {
         // One measurement renews the credit for all that wait.
-        let _guard = shell.disk_locks.take(&limit.prefix).await;
-        let account = shell.node.disk_account(limit);
+        let _guard = resources.lock_prefix(&limit.prefix).await;
+        let cluster = resources.cluster();
+        let account = cluster.node().disk_account(limit);
         let most_bytes = || if self.has_only_tombstones { account.tombstone_limit_bytes() } else { limit.bytes };
         loop {
             if let Some(reservation) = account.reserve_on_credit(self.bytes) {
                 return Ok(reservation);
             }
             if let Some(used) = account.last_use()
-                && shell.clock().now < used.at.after_ms(REJECTION_MS)
+                && cluster.clock().now < used.at.after_ms(REJECTION_MS)
                 && used.stored_bytes + self.bytes > most_bytes()
             {
                 return Err(NoDisk::FreeSpace(why_full(limit, used, self.bytes)));
@@ -75,7 +77,7 @@ impl<'a> DiskClaim<'a> {
 
             // The reservation comes first, so that the measurements of other nodes see it.
             let reservation = account.reserve(self.bytes);
-            let used = measure(shell, std::slice::from_ref(limit)).await[0];
+            let used = measure(cluster, std::slice::from_ref(limit)).await[0];
             if used.stored_bytes + used.reserved_bytes <= most_bytes() {
                 return Ok(reservation);
             }

@@ -7,6 +7,7 @@ mod authorizer;
 mod limits;
 pub mod password;
 mod password_checker;
+mod service;
 pub mod session;
 mod tokens;
 
@@ -16,6 +17,7 @@ pub use self::audit::{Audit, AuditEvent, EventKind};
 pub use self::authorizer::{Access, Authorizer};
 pub use self::limits::TOKEN_GROUP_BYTES;
 pub use self::password_checker::PasswordChecker;
+pub use self::service::Security;
 pub use self::session::{Login, Session, SessionEnd, announce_changes};
 pub(crate) use self::tokens::TokenHolder;
 pub use self::tokens::{AccessToken, IdentityProvider, TokenCheckers};

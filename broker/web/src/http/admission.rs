@@ -16,7 +16,6 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_services::base::budget::{ConnectionLimit, PortKind};
 use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::sharing::CallerId;
-use highwater_services::memory_users;
 use tokio::time::Instant;
 
 use super::activity::HttpExchange;
@@ -35,17 +34,17 @@ pub(super) async fn admit_caller(
     next: Next,
 ) -> Response {
     // A node that is starting answers at once.
-    if let Ok(shell) = port.shell() {
-        if shell.node.is_second_cluster() {
+    if let Ok(server) = port.server() {
+        if server.node().is_second_cluster() {
             let message = "this node is a second cluster, and serves no clients: see /readyz";
             return closing(HttpError::new(ErrorCode::BrokerNotAvailable, message).into_response());
         }
         // A subscription must not gain what the port allows the hosts of its cluster.
         let sender = request.headers().get(CLUSTER_HEADER);
-        if sender.is_some_and(|cluster| *cluster == shell.image().cluster_id.to_string()) {
+        if sender.is_some_and(|cluster| *cluster == server.image().cluster_id.to_string()) {
             return closing(HttpError::forbidden("a subscription may not call its own cluster").into_response());
         }
-        let limits = shell.connection_limits(address.ip());
+        let limits = server.limits().connection_limits(address.ip());
         let mut claimed = port.budget.claim(PortKind::Http, address.ip(), limits);
         if is_on_node_host && limits.allows_address() && (is_from_console(&request) || is_from_command(&request)) {
             claimed = claimed.or_else(|reason| port.budget.claim_for_operator().ok_or(reason));
@@ -144,7 +143,7 @@ async fn count_answer(
 }
 
 fn reject(port: &Port, limit: &ConnectionLimit) -> Response {
-    let reason = port.started.get().map_or_else(|| limit.to_string(), |shell| memory_users::rejection(shell, limit));
+    let reason = port.started.get().map_or_else(|| limit.to_string(), |server| server.memory_users().rejection(limit));
     let mut reported = port.rejection_reported.lock();
     if reported.is_none_or(|at| at.elapsed() >= REJECTION_INTERVAL) {
         *reported = Some(Instant::now());

@@ -166,7 +166,7 @@ impl Arrival {
         }
         // A few bytes may stand for the largest body.
         self.reserve(self.bytes + HTTP_BODY_BYTES).await?;
-        let heavy = &self.port.shell()?.heavy;
+        let heavy = self.port.server()?.limits().heavy();
         let inflated = heavy.run(self.memory.caller_id(), 0, move || inflate(codec, &packed, HTTP_BODY_BYTES)).await;
         let Some(inflated) = inflated else {
             return Err(HttpError::new(ErrorCode::UnknownServerError, "failed to decompress: see the node's log"));

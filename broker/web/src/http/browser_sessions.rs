@@ -14,11 +14,10 @@ use highwater_core::controller::logins::{LoginUpdate, Renewal, StoredLogin};
 use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;
 use highwater_core::typed_request::TypedRequest;
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserGroupsRequest;
 use highwater_protocol::user_group::TokenGroups;
-use highwater_services::base::actions::Actions;
-use highwater_services::shell::Shell;
 use subtle::ConstantTimeEq;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
@@ -79,17 +78,17 @@ impl BrowserSessions {
     /// Returns the session that the cookie of a request names.
     pub(super) async fn of_request(
         self: &Arc<Self>,
-        shell: &Arc<Shell>,
+        server: &Arc<Server>,
         request: &Parts,
     ) -> Result<Option<Arc<BrowserSession>>, HttpError> {
-        let secret = if let Some(cookie) = Cookie::ClusterSession.read(shell, &request.headers) {
-            wait_for_arrival(shell, &cookie).await
-        } else if let Some(cookie) = Cookie::NodeSession(shell.config.node_id).read(shell, &request.headers) {
+        let secret = if let Some(cookie) = Cookie::ClusterSession.read(server, &request.headers) {
+            wait_for_arrival(server, &cookie).await
+        } else if let Some(cookie) = Cookie::NodeSession(server.config().node_id).read(server, &request.headers) {
             SessionSecret(cookie)
         } else {
             return Ok(None);
         };
-        let session = self.current(shell, secret).await?;
+        let session = self.current(server, secret).await?;
 
         let token = request.headers.get(CSRF_TOKEN).map_or(&[][..], |token| token.as_bytes());
         if !request.method.is_safe() && !bool::from(token.ct_eq(session.csrf().as_bytes())) {
@@ -103,17 +102,17 @@ impl BrowserSessions {
     /// Starts a session, and returns it with the headers for its cookie. If the user has too many, the oldest one ends.
     pub(super) async fn start(
         &self,
-        shell: &Arc<Shell>,
+        server: &Arc<Server>,
         request: &HeaderMap,
         login: HttpLogin,
         refresh: Option<RefreshToken>,
     ) -> Result<(Arc<BrowserSession>, Vec<(HeaderName, String)>), HttpError> {
-        let login = login.for_at_most(shell, HTTP_SESSION_TIME);
+        let login = login.for_at_most(server, HTTP_SESSION_TIME);
         let secret = SessionSecret::random();
-        let lifetime = refresh.as_ref().map_or(login.time_left(shell), |refresh| refresh.lifetime);
+        let lifetime = refresh.as_ref().map_or(login.time_left(server), |refresh| refresh.lifetime);
         let renewal = refresh.map(|refresh| Renewal {
             sealed_token: secret.seal(&refresh.token),
-            last_ms: shell.clocks.end_after(lifetime),
+            last_ms: server.cluster().clocks().end_after(lifetime),
             ..Renewal::default()
         });
         let stored = StoredLogin {
@@ -128,49 +127,49 @@ impl BrowserSessions {
         };
 
         let mut cookies = Vec::new();
-        let can_store = shell.node.controller_node().is_some();
-        if can_store && matches!(self.store(shell, requests::StartLogin(stored.clone())).await, Some(Ok(()))) {
-            let value = format!("{}.{}", secret.0, shell.image().position.index);
-            cookies.push(Cookie::ClusterSession.set(shell, request, &value, lifetime));
+        let can_store = server.node().controller_node().is_some();
+        if can_store && matches!(self.store(server, requests::StartLogin(stored.clone())).await, Some(Ok(()))) {
+            let value = format!("{}.{}", secret.0, server.image().position.index);
+            cookies.push(Cookie::ClusterSession.set(server, request, &value, lifetime));
         } else {
-            keep_here(shell, stored)?;
-            cookies.push(Cookie::NodeSession(shell.config.node_id).set(shell, request, &secret.0, lifetime));
+            keep_here(server, stored)?;
+            cookies.push(Cookie::NodeSession(server.config().node_id).set(server, request, &secret.0, lifetime));
             // That cookie would be read first.
-            if Cookie::ClusterSession.read(shell, request).is_some() {
-                cookies.push(Cookie::ClusterSession.delete(shell, request));
+            if Cookie::ClusterSession.read(server, request).is_some() {
+                cookies.push(Cookie::ClusterSession.delete(server, request));
             }
         }
         Ok((Arc::new(BrowserSession { secret, login }), cookies))
     }
 
     /// Ends a session on every node that knows it.
-    pub(super) async fn end(&self, shell: &Arc<Shell>, secret: &SessionSecret) -> Result<(), HttpError> {
-        self.end_by_id(shell, &secret.id()).await
+    pub(super) async fn end(&self, server: &Arc<Server>, secret: &SessionSecret) -> Result<(), HttpError> {
+        self.end_by_id(server, &secret.id()).await
     }
 
     /// Like [`Self::end`], for a session of another browser.
-    pub(super) async fn end_by_id(&self, shell: &Arc<Shell>, id: &[u8]) -> Result<(), HttpError> {
-        let is_shared = shell.image().logins.get(id).is_some();
-        if is_shared && self.store(shell, requests::EndLogin(id.to_vec())).await.is_none() {
+    pub(super) async fn end_by_id(&self, server: &Arc<Server>, id: &[u8]) -> Result<(), HttpError> {
+        let is_shared = server.image().logins.get(id).is_some();
+        if is_shared && self.store(server, requests::EndLogin(id.to_vec())).await.is_none() {
             let message = "the controller did not confirm the logout: try again once a majority of the nodes runs, or delete the cookie";
             return Err(HttpError::new(ErrorCode::RequestTimedOut, message));
         }
-        shell.own_logins.lock().remove(id);
+        server.security().own_logins().lock().remove(id);
         self.logouts.notify_waiters();
 
         if is_shared {
             // A node that does not answer in time learns of it later.
-            let _ = timeout(SESSION_ARRIVAL_WAIT, wait_for_other_nodes(shell)).await;
+            let _ = timeout(SESSION_ARRIVAL_WAIT, wait_for_other_nodes(server)).await;
         }
         Ok(())
     }
 
     /// Completes after a logout: at once on this node, and soon after one on another.
-    pub(super) async fn ended(&self, shell: &Shell, session: &BrowserSession) {
+    pub(super) async fn ended(&self, server: &Server, session: &BrowserSession) {
         let id = session.secret.id();
         loop {
             let logout = self.logouts.notified();
-            if find(shell, &id).is_none() {
+            if find(server, &id).is_none() {
                 return;
             }
             let _ = timeout(SESSION_END_CHECK, logout).await;
@@ -180,15 +179,15 @@ impl BrowserSessions {
     /// Returns the session of a cookie, and first renews it if that is due.
     pub(super) async fn current(
         self: &Arc<Self>,
-        shell: &Arc<Shell>,
+        server: &Arc<Server>,
         secret: SessionSecret,
     ) -> Result<BrowserSession, HttpError> {
         let ended = || HttpError::needs_login("the session has ended: log in again");
         let deadline = Instant::now() + RENEWAL_WAIT;
         loop {
-            let stored = find(shell, &secret.id()).ok_or_else(ended)?;
-            let stamp = password_stamp(shell, &stored.user);
-            let has_passed = |time_ms| shell.clocks.time_until(time_ms).is_zero();
+            let stored = find(server, &secret.id()).ok_or_else(ended)?;
+            let stamp = password_stamp(server, &stored.user);
+            let has_passed = |time_ms| server.cluster().clocks().time_until(time_ms).is_zero();
             if secret.derive(&stamp) != stored.password_check || has_passed(stored.last_ms()) {
                 return Err(ended());
             }
@@ -199,9 +198,9 @@ impl BrowserSessions {
             if Instant::now() >= deadline {
                 return Err(HttpError::busy("the identity provider is slow to renew the session: try again"));
             }
-            if stored.renewal.as_ref().is_some_and(|renewal| renewal.claimed_until_ms <= shell.clock().earliest().0) {
+            if stored.renewal.as_ref().is_some_and(|renewal| renewal.claimed_until_ms <= server.clock().earliest().0) {
                 // A task of its own: a browser that gives up must not lose the new refresh token.
-                let renewal = tokio::spawn(renew(Arc::clone(self), Arc::clone(shell), secret.clone(), stored));
+                let renewal = tokio::spawn(renew(Arc::clone(self), Arc::clone(server), secret.clone(), stored));
                 renewal.await.map_err(|_| ended())??;
             } else {
                 sleep(RENEWAL_CHECK).await;
@@ -210,11 +209,15 @@ impl BrowserSessions {
     }
 
     /// Stores a step of a renewal, wherever its session is kept.
-    pub(super) async fn update(&self, shell: &Arc<Shell>, update: LoginUpdate) -> Result<(), NotUpdated> {
-        if shell.image().logins.get(&update.id).is_none() {
-            return if shell.own_logins.lock().update(&update) { Ok(()) } else { Err(NotUpdated::Outdated) };
+    pub(super) async fn update(&self, server: &Arc<Server>, update: LoginUpdate) -> Result<(), NotUpdated> {
+        if server.image().logins.get(&update.id).is_none() {
+            return if server.security().own_logins().lock().update(&update) {
+                Ok(())
+            } else {
+                Err(NotUpdated::Outdated)
+            };
         }
-        match self.store(shell, requests::UpdateLogin(update)).await {
+        match self.store(server, requests::UpdateLogin(update)).await {
             Some(Ok(())) => Ok(()),
             Some(Err(_)) => Err(NotUpdated::Outdated),
             None => Err(NotUpdated::NoController),
@@ -222,20 +225,20 @@ impl BrowserSessions {
     }
 
     /// Returns the controller's reply, if it comes in time.
-    async fn store<R: TypedRequest<Request>>(&self, shell: &Arc<Shell>, request: R) -> Option<R::Reply> {
+    async fn store<R: TypedRequest<Request>>(&self, server: &Arc<Server>, request: R) -> Option<R::Reply> {
         let reply = async {
             let _turn = self.writes.acquire().await;
-            let mut actions = Actions::default();
-            let reply = shell.ask_controller(request, 2 * SESSION_STORE_WAIT, &mut actions);
-            actions.run(&shell.notifiers);
+            let reply = server
+                .cluster()
+                .act(|actions| server.cluster().ask_controller(request, 2 * SESSION_STORE_WAIT, actions));
             reply.await
         };
         timeout(SESSION_STORE_WAIT, reply).await.ok()?.ok()
     }
 }
 
-fn find(shell: &Shell, id: &[u8]) -> Option<StoredLogin> {
-    shell.image().logins.get(id).cloned().or_else(|| shell.own_logins.lock().get(id).cloned())
+fn find(server: &Server, id: &[u8]) -> Option<StoredLogin> {
+    server.image().logins.get(id).cloned().or_else(|| server.security().own_logins().lock().get(id).cloned())
 }
 
 fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
@@ -248,10 +251,10 @@ fn login_of(stored: StoredLogin, stamp: Vec<u8>) -> HttpLogin {
     }
 }
 
-fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
-    let mut own = shell.own_logins.lock();
+fn keep_here(server: &Server, login: StoredLogin) -> Result<(), HttpError> {
+    let mut own = server.security().own_logins().lock();
     for id in own
-        .displaced_by(&login, shell.clock().earliest())
+        .displaced_by(&login, server.clock().earliest())
         .map_err(|Rejection { code, message: why }| HttpError::new(code, why))?
     {
         own.remove(&id);
@@ -261,11 +264,11 @@ fn keep_here(shell: &Shell, login: StoredLogin) -> Result<(), HttpError> {
 }
 
 /// A browser can be faster than the controller's log. So a cookie also has the index of an image with its login, and a node waits for that.
-async fn wait_for_arrival(shell: &Shell, cookie: &str) -> SessionSecret {
+async fn wait_for_arrival(server: &Server, cookie: &str) -> SessionSecret {
     let (secret, index) = cookie.split_once('.').unwrap_or((cookie, ""));
     if let Ok(index) = index.parse::<i64>() {
         let deadline = Instant::now() + SESSION_ARRIVAL_WAIT;
-        while shell.image().position.index < index && Instant::now() < deadline {
+        while server.image().position.index < index && Instant::now() < deadline {
             sleep(SESSION_ARRIVAL_CHECK).await;
         }
     }
@@ -273,10 +276,10 @@ async fn wait_for_arrival(shell: &Shell, cookie: &str) -> SessionSecret {
 }
 
 /// Waits until the other nodes have all that the controller has decided. A node answers a change only then, even an empty one.
-async fn wait_for_other_nodes(shell: &Shell) {
-    let Ok(client) = shell.own_client().await else { return };
-    let mut others: Vec<i32> = shell.image().brokers.keys().copied().collect();
-    others.retain(|node_id| *node_id != shell.config.node_id && shell.node.is_alive(*node_id));
+async fn wait_for_other_nodes(server: &Server) {
+    let Ok(client) = server.cluster().own_client().await else { return };
+    let mut others: Vec<i32> = server.image().brokers.keys().copied().collect();
+    others.retain(|node_id| *node_id != server.config().node_id && server.node().is_alive(*node_id));
 
     let ask = |node_id| call(&client, Target::Broker(node_id), 0, |_| AlterUserGroupsRequest::default());
     join_all(others.into_iter().map(ask)).await;

@@ -10,6 +10,7 @@ use axum::http::{Uri, Version};
 use highwater_client::Client;
 use highwater_client::embedded::explain_denial;
 use highwater_features::record_schemas::{Decoder, SchemaIds};
+use highwater_features::server::Server;
 use highwater_kafka::server::delegated::{Delegate, Delegation};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
@@ -17,7 +18,6 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_services::config::HttpOpen;
 use highwater_services::security::access::{Requester, Resource};
 use highwater_services::security::{Access, Session};
-use highwater_services::shell::Shell;
 
 use super::browser_sessions::BrowserSession;
 use super::connection::{Administrator, Remote};
@@ -40,7 +40,7 @@ const PROXY_HEADER_PARTS: [&str; 4] = ["forwarded", "real-ip", "client-ip", "con
 /// A caller that may use the HTTP port with the method of its request.
 #[derive(Clone)]
 pub(crate) struct Caller {
-    pub(crate) shell: Arc<Shell>,
+    pub(crate) server: Arc<Server>,
     pub(super) port: Port,
     pub(super) session: Arc<Session>,
     pub(super) memory: Arc<RequestMemory>,
@@ -73,7 +73,7 @@ impl Caller {
             return Self::admit(request, port, true).await;
         };
 
-        browser::check(&port.shell()?.config, request)?;
+        browser::check(port.server()?.config(), request)?;
         let address = remote(request).address;
         let session = Arc::new(Session::certified(address.ip(), principal.clone(), true));
         let caller = Self { session, ..Self::new(port, address, None)? };
@@ -89,20 +89,20 @@ impl Caller {
 
     /// Like [`Self::admit`], for a request that takes none of the callers' memory.
     pub(super) async fn identify(request: &Parts, port: &Port, only_reads: bool) -> Result<Self, HttpError> {
-        let shell = port.shell()?;
-        if !shell.config.identifies_clients() {
+        let server = port.server()?;
+        if !server.config().identifies_clients() {
             let caller = Self::anonymous(port, request, only_reads)?;
-            browser::check(&shell.config, request)?;
+            browser::check(server.config(), request)?;
             return Ok(caller);
         }
 
-        browser::check(&shell.config, request)?;
-        let address = check_for_login(shell, request)?;
+        browser::check(server.config(), request)?;
+        let address = check_for_login(server, request)?;
         if let Some(header) = request.headers.get(AUTHORIZATION) {
             let login = HttpLogin::check(port, address, Secret::parse(header.as_bytes())?).await?;
             return Self::new(port, address, Some(login));
         }
-        match port.sessions.of_request(shell, request).await? {
+        match port.sessions.of_request(server, request).await? {
             Some(session) => Self::of_browser(port, address, session),
             None => {
                 Err(HttpError::needs_login("log in as a user of the cluster; `highwater user create NAME` creates one"))
@@ -112,15 +112,15 @@ impl Caller {
 }
 
 /// Checks that a request may carry a login. Returns its address.
-pub(super) fn check_for_login(shell: &Shell, request: &Parts) -> Result<SocketAddr, HttpError> {
+pub(super) fn check_for_login(server: &Server, request: &Parts) -> Result<SocketAddr, HttpError> {
     let Remote { address, is_tls, .. } = remote(request);
-    if login_listeners(shell).next().is_none() {
+    if login_listeners(server).next().is_none() {
         return Err(HttpError::forbidden(
             "this node knows its clients by their certificates, which the HTTP port does not accept: add a SASL listener \
              without ssl.client.auth=required, and log in with a password",
         ));
     }
-    if shell.config.tls.is_some() && !is_tls {
+    if server.config().tls.is_some() && !is_tls {
         let host = header(&request.headers, &HOST).unwrap_or("HOST:PORT");
         return Err(HttpError::forbidden(format!("this node accepts logins only over TLS: use https://{host}")));
     }
@@ -147,11 +147,11 @@ impl Caller {
             session.name.clone_from(&login.name);
             session.token_groups = login.token_groups.clone();
         }
-        let shell = Arc::clone(port.shell()?);
+        let server = Arc::clone(port.server()?);
         let port = port.clone();
         let session = Arc::new(session);
         let memory = RequestMemory::new(&port.memory, &Uri::default());
-        Ok(Self { shell, port, session, memory, address, login, browser: None, may_change: true })
+        Ok(Self { server, port, session, memory, address, login, browser: None, may_change: true })
     }
 
     pub(super) fn of_browser(
@@ -198,7 +198,7 @@ impl Caller {
 
     /// Returns a new client that acts for the caller on every node. It connects to other nodes when it needs them.
     pub(crate) async fn client(&self) -> Result<Client, HttpError> {
-        let delegate = Delegate { shell: Arc::clone(&self.shell), stopping: self.port.stopping.clone() };
+        let delegate = Delegate { server: Arc::clone(&self.server), stopping: self.port.stopping.clone() };
         let caller = Delegation {
             principal: self.session.principal.clone(),
             name: self.session.name.clone(),
@@ -210,19 +210,26 @@ impl Caller {
 
     /// Finds schemas with the caller's rights. An error may pass.
     pub(super) async fn decoder(&self, ids: SchemaIds) -> Result<Decoder, HttpError> {
-        Ok(Decoder::new(&self.shell, &self.session, CLIENT_ID, ids).await?)
+        Ok(Decoder::new(self.server.schema_sources(), &self.session, CLIENT_ID, ids).await?)
     }
 
     /// Whether ACLs let the caller do this with something that it did not name.
     pub(crate) fn allows(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
-        self.shell.authorizer.decide(&self.shell.image(), &self.session, operation, kind, name) == Access::Allowed
+        self.server.security().authorizer().decide(&self.server.image(), &self.session, operation, kind, name)
+            == Access::Allowed
     }
 
     /// Checks ACLs for what is not done by [`Self::client`]. The audit log gets the same lines as for a request with `key`.
     pub(crate) fn require(&self, key: ApiKey, operation: Operation, resource: Resource<'_>) -> Result<(), HttpError> {
-        let shell = &self.shell;
+        let server = &self.server;
         let requester = Requester { session: &self.session, client_id: CLIENT_ID, key };
-        let checked = requester.require(&shell.authorizer, &shell.audit, &shell.image(), operation, resource);
+        let checked = requester.require(
+            server.security().authorizer(),
+            server.security().audit(),
+            &server.image(),
+            operation,
+            resource,
+        );
         checked.map_err(|code| {
             HttpError::new(code, explain_denial(self.name(), operation, resource.kind(), resource.name()))
         })
@@ -232,20 +239,20 @@ impl Caller {
     pub(crate) async fn ended(&self) {
         let logged_out = async {
             match &self.browser {
-                Some(session) => self.port.sessions.ended(&self.shell, session).await,
+                Some(session) => self.port.sessions.ended(&self.server, session).await,
                 None => std::future::pending().await,
             }
         };
         let invalid = async {
             let Some(mut login) = self.login.clone() else { return std::future::pending().await };
-            let mut changes = self.shell.notifiers.security.subscribe();
+            let mut changes = self.server.cluster().notifiers().security.subscribe();
             loop {
-                while login.is_valid(&self.shell) {
-                    // The sender is part of the shell, so only a change or the time ends this wait.
-                    drop(tokio::time::timeout(login.time_left(&self.shell), changes.changed()).await);
+                while login.is_valid(&self.server) {
+                    // The sender is part of the server, so only a change or the time ends this wait.
+                    drop(tokio::time::timeout(login.time_left(&self.server), changes.changed()).await);
                 }
                 let Some(session) = &self.browser else { return };
-                match self.port.sessions.current(&self.shell, session.secret.clone()).await {
+                match self.port.sessions.current(&self.server, session.secret.clone()).await {
                     // The stream has the rights of the earlier groups.
                     Ok(renewed) if renewed.login.token_groups == login.token_groups => login = renewed.login,
                     _ => return,

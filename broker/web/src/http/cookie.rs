@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::http::header::{COOKIE, HOST, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderName};
 use highwater_common::sso::Url;
-use highwater_services::shell::Shell;
+use highwater_features::server::Server;
 
 use super::extract::header;
 
@@ -21,8 +21,8 @@ pub(super) enum Cookie {
 
 impl Cookie {
     /// Returns its value in a request.
-    pub(super) fn read(self, shell: &Shell, headers: &HeaderMap) -> Option<String> {
-        let start = format!("{}=", self.name(shell));
+    pub(super) fn read(self, server: &Server, headers: &HeaderMap) -> Option<String> {
+        let start = format!("{}=", self.name(server));
         for line in headers.get_all(COOKIE) {
             // The cookies of other programs on this host may contain anything.
             let line = String::from_utf8_lossy(line.as_bytes());
@@ -34,22 +34,22 @@ impl Cookie {
     }
 
     /// Returns the header that sets it.
-    pub(super) fn set(self, shell: &Shell, request: &HeaderMap, value: &str, time: Duration) -> (HeaderName, String) {
-        let name = self.name(shell);
+    pub(super) fn set(self, server: &Server, request: &HeaderMap, value: &str, time: Duration) -> (HeaderName, String) {
+        let name = self.name(server);
         let seconds = time.as_secs();
         // The provider is another site, and the browser comes back from there.
         let same_site = if self == Self::SignOn { "Lax" } else { "Strict" };
-        let secure = if is_https(shell, request) { "; Secure" } else { "" };
+        let secure = if is_https(server, request) { "; Secure" } else { "" };
         (SET_COOKIE, format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite={same_site}{secure}"))
     }
 
     /// Returns the header that deletes it.
-    pub(super) fn delete(self, shell: &Shell, request: &HeaderMap) -> (HeaderName, String) {
-        self.set(shell, request, "", Duration::ZERO)
+    pub(super) fn delete(self, server: &Server, request: &HeaderMap) -> (HeaderName, String) {
+        self.set(server, request, "", Duration::ZERO)
     }
 
-    fn name(self, shell: &Shell) -> String {
-        let cluster = format!("highwater-{:08x}", shell.node.identity().cluster_id.as_fields().0);
+    fn name(self, server: &Server) -> String {
+        let cluster = format!("highwater-{:08x}", server.node().identity().cluster_id.as_fields().0);
         match self {
             Self::ClusterSession => cluster,
             Self::NodeSession(node_id) => format!("{cluster}-{node_id}"),
@@ -59,9 +59,9 @@ impl Cookie {
 }
 
 /// Whether the browser uses TLS: to this node, or to the proxy at `sso.url`.
-fn is_https(shell: &Shell, request: &HeaderMap) -> bool {
+fn is_https(server: &Server, request: &HeaderMap) -> bool {
     let is_of_request =
         |url: &Url| header(request, &HOST).is_some_and(|host| host.eq_ignore_ascii_case(url.authority()));
-    let public_url = shell.config.sso.as_ref().and_then(|sso| sso.client.as_ref()?.url.as_ref());
-    shell.config.tls.is_some() || public_url.is_some_and(|url| url.scheme() == "https" && is_of_request(url))
+    let public_url = server.config().sso.as_ref().and_then(|sso| sso.client.as_ref()?.url.as_ref());
+    server.config().tls.is_some() || public_url.is_some_and(|url| url.scheme() == "https" && is_of_request(url))
 }

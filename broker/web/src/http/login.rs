@@ -7,11 +7,11 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_features::server::Server;
 use highwater_kafka::server::handshake::attempt_login;
 use highwater_kafka::server::login::log_in_at_once;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::config::{LoginSettings, SaslMechanism};
-use highwater_services::shell::Shell;
 use ring::digest;
 use zeroize::Zeroizing;
 
@@ -56,9 +56,9 @@ impl Secret {
     }
 
     /// Whether a Kafka client could log in with it at a listener.
-    fn suits(&self, shell: &Shell, listener: &LoginSettings) -> bool {
+    fn suits(&self, server: &Server, listener: &LoginSettings) -> bool {
         let Self::Password { user, .. } = self else { return listener.tokens.is_some() };
-        let image = shell.image();
+        let image = server.image();
         let credentials = &image.security.credentials;
         // An unknown user is rejected like a wrong password.
         let has = |scram| credentials.of_user(user).is_none_or(|known| known.contains_key(&scram));
@@ -86,25 +86,26 @@ pub(super) struct HttpLogin {
 
 impl HttpLogin {
     pub(super) async fn check(port: &Port, address: SocketAddr, secret: Secret) -> Result<Self, HttpError> {
-        let shell = Arc::clone(port.shell()?);
+        let server = Arc::clone(port.server()?);
         let entrance = Arc::clone(&port.entrance);
         // A task of its own: a guess must count until it is checked, even if the caller does not wait for that.
         let attempt = tokio::spawn(async move {
-            attempt_login(&entrance, address.ip(), Self::at_any_listener(&shell, address, &secret)).await
+            attempt_login(&entrance, address.ip(), Self::at_any_listener(&server, address, &secret)).await
         });
         let outcome = attempt.await.ok().flatten();
         outcome.unwrap_or_else(|| Err(HttpError::busy("too many logins are in progress: try again")))
     }
 
-    async fn at_any_listener(shell: &Shell, address: SocketAddr, secret: &Secret) -> Result<Self, HttpError> {
+    async fn at_any_listener(server: &Server, address: SocketAddr, secret: &Secret) -> Result<Self, HttpError> {
         // Taken first, so that a password that changes during the check does not get the stamp of the new one.
         let stamp = match secret {
-            Secret::Password { user, .. } => Some(password_stamp(shell, user)),
+            Secret::Password { user, .. } => Some(password_stamp(server, user)),
             Secret::Token(_) => None,
         };
-        let listeners: Vec<_> = login_listeners(shell).filter(|listener| secret.suits(shell, listener)).collect();
+        let listeners: Vec<_> = login_listeners(server).filter(|listener| secret.suits(server, listener)).collect();
         let (mechanism, message) = secret.message();
-        let Some((session, lifetime)) = log_in_at_once(shell, address, &listeners, mechanism, message.as_bytes()).await
+        let Some((session, lifetime)) =
+            log_in_at_once(server, address, &listeners, mechanism, message.as_bytes()).await
         else {
             return Err(HttpError::needs_login(match secret {
                 Secret::Password { .. } => "wrong user or password",
@@ -113,47 +114,47 @@ impl HttpLogin {
         };
         let user = session.user().to_owned();
         let login = Self {
-            stamp: stamp.unwrap_or_else(|| password_stamp(shell, &user)),
+            stamp: stamp.unwrap_or_else(|| password_stamp(server, &user)),
             user,
             name: session.name,
             token_groups: session.token_groups,
             ends_ms: None,
         };
         Ok(match lifetime {
-            Some(lifetime) => login.for_at_most(shell, lifetime),
+            Some(lifetime) => login.for_at_most(server, lifetime),
             None => login,
         })
     }
 
     /// Returns this login, ending after some time at the latest.
-    pub(super) fn for_at_most(self, shell: &Shell, time: Duration) -> Self {
-        let end = shell.clocks.end_after(time.min(self.time_left(shell)));
+    pub(super) fn for_at_most(self, server: &Server, time: Duration) -> Self {
+        let end = server.cluster().clocks().end_after(time.min(self.time_left(server)));
         Self { ends_ms: Some(self.ends_ms.map_or(end, |known| known.min(end))), ..self }
     }
 
-    pub(super) fn is_valid(&self, shell: &Shell) -> bool {
-        !self.time_left(shell).is_zero() && self.stamp == password_stamp(shell, &self.user)
+    pub(super) fn is_valid(&self, server: &Server) -> bool {
+        !self.time_left(server).is_zero() && self.stamp == password_stamp(server, &self.user)
     }
 
-    pub(super) fn time_left(&self, shell: &Shell) -> Duration {
-        self.ends_ms.map_or(Duration::MAX, |ends_ms| shell.clocks.time_until(ends_ms))
+    pub(super) fn time_left(&self, server: &Server) -> Duration {
+        self.ends_ms.map_or(Duration::MAX, |ends_ms| server.cluster().clocks().time_until(ends_ms))
     }
 }
 
 /// Returns the listeners at which a password or a token is enough.
-pub(super) fn login_listeners(shell: &Shell) -> impl Iterator<Item = &LoginSettings> {
-    let listeners = shell.config.listeners.iter().filter(|listener| !listener.needs_certificate());
+pub(super) fn login_listeners(server: &Server) -> impl Iterator<Item = &LoginSettings> {
+    let listeners = server.config().listeners.iter().filter(|listener| !listener.needs_certificate());
     listeners.filter_map(|listener| listener.login.as_ref())
 }
 
 /// Returns a digest that changes when a user is deleted or gets another password.
-pub(super) fn password_stamp(shell: &Shell, user: &str) -> Vec<u8> {
+pub(super) fn password_stamp(server: &Server, user: &str) -> Vec<u8> {
     let mut stamp = digest::Context::new(&digest::SHA256);
-    for credential in shell.image().security.credentials.of_user(user).into_iter().flat_map(|all| all.values()) {
+    for credential in server.image().security.credentials.of_user(user).into_iter().flat_map(|all| all.values()) {
         stamp.update(&credential.stored_key);
         stamp.update(&credential.since.to_be_bytes());
     }
-    for password in login_listeners(shell).filter_map(|listener| listener.users.get(user)) {
+    for password in login_listeners(server).filter_map(|listener| listener.users.get(user)) {
         stamp.update(password.text().as_bytes());
     }
     stamp.finish().as_ref().to_vec()

@@ -41,15 +41,15 @@ async fn viewer(port: &Port, request: &Parts) -> Result<Viewer, HttpError> {
         return Ok(Viewer::Client(caller.session));
     }
 
-    let Some(shell) = port.started.get() else { return Ok(Viewer::Stranger) };
+    let Some(server) = port.started.get() else { return Ok(Viewer::Stranger) };
     // Such a node shows the same names to every caller on its Kafka port.
-    if !shell.config.identifies_clients() && !shell.config.listens_only_on_loopback() {
+    if !server.config().identifies_clients() && !server.config().listens_only_on_loopback() {
         return Ok(Viewer::Client(Arc::new(Session::anonymous(remote(request).address.ip()))));
     }
     match Caller::identify(request, port, true).await {
         Ok(caller) => Ok(Viewer::Client(caller.session)),
         // Otherwise a wrong password would show only as empty charts.
-        Err(error) if shell.config.identifies_clients() && request.headers.contains_key(AUTHORIZATION) => Err(error),
+        Err(error) if server.config().identifies_clients() && request.headers.contains_key(AUTHORIZATION) => Err(error),
         Err(_) => Ok(Viewer::Stranger),
     }
 }

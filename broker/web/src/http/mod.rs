@@ -47,6 +47,7 @@ use futures_util::future::BoxFuture;
 use highwater_common::json::api::ClusterId;
 use highwater_common::json::sorted;
 use highwater_common::wording::count;
+use highwater_features::server::Server;
 use highwater_kafka::api::leaders::leaderless::leaderless_reason;
 use highwater_kafka::peer::PeerPort;
 use highwater_kafka::server::handshake::Entrance;
@@ -55,7 +56,6 @@ use highwater_services::base::budget::Budget;
 use highwater_services::base::memory::scaled;
 use highwater_services::base::sharing::{Hold, Pool};
 use highwater_services::config::{Config, HttpSettings, ProxySettings};
-use highwater_services::shell::Shell;
 use highwater_services::tls::certificate::Certificate;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
@@ -71,7 +71,7 @@ use self::records::{RecordRoutes, rest_proxy};
 use crate::metrics::{self, Aggregator, Viewer};
 
 /// Holds the node once it is ready.
-pub type StartedShell = Arc<OnceLock<Arc<Shell>>>;
+pub type StartedServer = Arc<OnceLock<Arc<Server>>>;
 
 const STARTING: &str =
     "the node is starting: it is recovering its log, or waiting for the other nodes of its cluster\n";
@@ -79,7 +79,7 @@ const STARTING: &str =
 /// What the routes share.
 #[derive(Clone)]
 pub struct Port {
-    started: StartedShell,
+    started: StartedServer,
     /// The way to other nodes, if there are any.
     peers: Option<PeerPort>,
     stopping: watch::Receiver<bool>,
@@ -109,7 +109,7 @@ impl Port {
     pub fn new(
         config: &Config,
         budget: Arc<Budget>,
-        started: StartedShell,
+        started: StartedServer,
         peers: Option<PeerPort>,
         stopping: watch::Receiver<bool>,
     ) -> Self {
@@ -145,7 +145,7 @@ impl Port {
     }
 
     /// Returns the node, once it is ready.
-    pub(crate) fn shell(&self) -> Result<&Arc<Shell>, HttpError> {
+    pub(crate) fn server(&self) -> Result<&Arc<Server>, HttpError> {
         self.started.get().ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, STARTING.trim_end()))
     }
 }
@@ -206,31 +206,31 @@ async fn metrics(
     State(port): State<Port>,
     Extension(viewer): Extension<Viewer>,
 ) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
-    let shell = Arc::clone(port.started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
-    metrics::scrape(&shell, &port.metrics_threads, viewer, port.metrics_aggregator)
+    let server = Arc::clone(port.started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
+    metrics::scrape(&server, &port.metrics_threads, viewer, port.metrics_aggregator)
         .await
         .map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }
 
 /// Answers as Confluent's servers do. By this, a client makes sure that it has found the right port before it sends a password.
-async fn cluster_id(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
+async fn cluster_id(State(started): State<StartedServer>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let id = started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?.image().cluster_id.to_string();
     let body = sorted(&ClusterId::new(id));
     Ok(([(CONTENT_TYPE, "application/json")], body.to_string()))
 }
 
 /// Returns a line for each partition with a replica here that is offline, or that has no leader.
-fn offline_partitions(shell: &Shell) -> Vec<String> {
-    let image = shell.image();
+fn offline_partitions(server: &Server) -> Vec<String> {
+    let image = server.image();
     let mut lines = Vec::new();
-    for partition in shell.node.partitions().iter() {
+    for partition in server.node().partitions().iter() {
         let key = partition.key();
         let mut reason = Arc::clone(partition).state().offline;
         if reason.is_none()
             && let Some(topic) = image.topic_by_id(key.topic_id)
         {
-            reason = leaderless_reason(shell, topic, key.partition);
+            reason = leaderless_reason(server, topic, key.partition);
         }
         if let Some(reason) = reason {
             lines.push(format!("{key}: {reason}"));
@@ -242,36 +242,36 @@ fn offline_partitions(shell: &Shell) -> Vec<String> {
 /// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions
 /// are listed, or counted on a secured node, but do not make a node unready. With `?exclude=disk`, neither does a full
 /// disk: clients need the node to make room.
-async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
-    let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
-    if let Some(reason) = shell.node.why_second_cluster() {
+async fn ready(State(started): State<StartedServer>, uri: axum::http::Uri) -> (StatusCode, String) {
+    let Some(server) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
+    if let Some(reason) = server.node().why_second_cluster() {
         return (StatusCode::SERVICE_UNAVAILABLE, format!("this node serves no clients, {reason}\n"));
     }
-    if !shell.node.is_ready() {
+    if !server.node().is_ready() {
         return (StatusCode::SERVICE_UNAVAILABLE, "not registered with the controller yet\n".to_owned());
     }
-    if let Some(waited) = shell.metrics.stuck_flush() {
+    if let Some(waited) = server.telemetry().metrics().stuck_flush() {
         let reason =
             format!("a flush has waited for the disk for {} s: check the disks of this node\n", waited.as_secs());
         return (StatusCode::SERVICE_UNAVAILABLE, reason);
     }
-    if shell.node.controller_node().is_none() {
+    if server.node().controller_node().is_none() {
         return (
             StatusCode::SERVICE_UNAVAILABLE,
             "no controller: a majority of the nodes must be running\n".to_owned(),
         );
     }
-    if let Err(refusal) = shell.node.check_space() {
+    if let Err(refusal) = server.node().check_space() {
         if uri.query().is_some_and(|query| query.split('&').any(|part| part == "exclude=disk")) {
             return (StatusCode::OK, format!("ready, but {refusal}\n"));
         }
         return (StatusCode::SERVICE_UNAVAILABLE, format!("{refusal}\n"));
     }
 
-    let offline = offline_partitions(shell);
+    let offline = offline_partitions(server);
     if offline.is_empty() {
         (StatusCode::OK, "ready\n".to_owned())
-    } else if shell.config.identifies_clients() || shell.config.security.has_acls {
+    } else if server.config().identifies_clients() || server.config().security.has_acls {
         let partitions = count(offline.len(), "offline partition");
         (StatusCode::OK, format!("ready, with {partitions}: see `highwater cluster health`\n"))
     } else {

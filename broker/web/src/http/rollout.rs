@@ -9,9 +9,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use highwater_common::wording::count;
 use highwater_core::controller::image::{Image, Partition, Topic};
+use highwater_features::server::Server;
 use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Node;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::{Port, STARTING};
@@ -30,12 +30,12 @@ pub(super) struct CatchUp {
 
 /// Succeeds once all replicas of this node that have a leader are in sync, and from then on.
 pub(super) async fn caught_up(State(port): State<Port>) -> (StatusCode, String) {
-    let Some(shell) = port.started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
+    let Some(server) = port.started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if !port.catch_up.is_done.load(Ordering::Relaxed) {
         let waits_for_leaders = port.catch_up.first_check.get_or_init(Instant::now).elapsed() < LEADER_WAIT;
-        let image = shell.image();
-        let behind = own_partitions(shell, &image)
-            .filter(|(topic, partition)| is_behind(shell, topic, partition, waits_for_leaders))
+        let image = server.image();
+        let behind = own_partitions(server, &image)
+            .filter(|(topic, partition)| is_behind(server, topic, partition, waits_for_leaders))
             .count();
         if behind > 0 {
             let reason = format!("catching up on {}: see `highwater cluster health`\n", count(behind, "partition"));
@@ -49,56 +49,56 @@ pub(super) async fn caught_up(State(port): State<Port>) -> (StatusCode, String) 
 /// Succeeds unless the controller or a partition would lose its majority without this node, and waiting could change that.
 /// It also fails while clients cannot find a node that would take over.
 pub(super) async fn may_stop(State(port): State<Port>) -> (StatusCode, String) {
-    match port.started.get().and_then(|shell| reason_to_stay(shell)) {
+    match port.started.get().and_then(|server| reason_to_stay(server)) {
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason),
         None => (StatusCode::OK, "may stop\n".to_owned()),
     }
 }
 
-fn reason_to_stay(shell: &Shell) -> Option<String> {
-    if let Some(what) = what_needs_this_node(shell) {
+fn reason_to_stay(server: &Server) -> Option<String> {
+    if let Some(what) = what_needs_this_node(server) {
         return Some(format!(
             "without this node, {what} would have no majority: another node is down or behind; see `highwater cluster health`\n"
         ));
     }
-    let node_id = shell.node.node_awaiting_dns()?;
+    let node_id = server.node().node_awaiting_dns()?;
     Some(format!("clients cannot reach node {node_id} yet: wait until DNS has its new address\n"))
 }
 
-fn own_partitions<'a>(shell: &Shell, image: &'a Image) -> impl Iterator<Item = (&'a Topic, &'a Partition)> + use<'a> {
-    let own = shell.config.node_id;
+fn own_partitions<'a>(server: &Server, image: &'a Image) -> impl Iterator<Item = (&'a Topic, &'a Partition)> + use<'a> {
+    let own = server.config().node_id;
     let all = image.topics().flat_map(|topic| topic.partitions.iter().map(move |partition| (&**topic, partition)));
     all.filter(move |(_, partition)| {
         partition.replicas.iter().chain(&partition.leaving).any(|replica| replica.node_id == own)
     })
 }
 
-fn is_behind(shell: &Shell, topic: &Topic, partition: &Partition, waits_for_leaders: bool) -> bool {
-    let own = shell.config.node_id;
+fn is_behind(server: &Server, topic: &Topic, partition: &Partition, waits_for_leaders: bool) -> bool {
+    let own = server.config().node_id;
     // A move may take hours, and the old replicas keep the majority meanwhile.
     if partition.assignment().adding.contains(&own) {
         return false;
     }
-    let leader = PartitionLeader::of(shell, topic, partition.index);
+    let leader = PartitionLeader::of(server, topic, partition.index);
     if !leader.error.is_none() {
         return waits_for_leaders && partition.has_majority(|_| true);
     }
-    !ReplicaNodes::of(shell, partition, &leader).in_sync.contains(&own)
+    !ReplicaNodes::of(server, partition, &leader).in_sync.contains(&own)
 }
 
-fn what_needs_this_node(shell: &Shell) -> Option<String> {
-    let image = shell.image();
-    let stop = Stop { node: &shell.node, stopping: shell.node.stopping_nodes(shell.clock().now) };
+fn what_needs_this_node(server: &Server) -> Option<String> {
+    let image = server.image();
+    let stop = Stop { node: server.node(), stopping: server.node().stopping_nodes(server.clock().now) };
 
     let voters = image.controller_voters();
     let mut controllers = image.controllers.clone()?;
     controllers.replicas.retain(|replica| voters.contains(&replica.node_id));
-    if voters.contains(&shell.config.node_id) && stop.costs_majority(Uuid::nil(), &controllers) {
+    if voters.contains(&server.config().node_id) && stop.costs_majority(Uuid::nil(), &controllers) {
         return Some("the controller".to_owned());
     }
 
     let partitions =
-        own_partitions(shell, &image).filter(|(topic, partition)| stop.costs_majority(topic.id, partition)).count();
+        own_partitions(server, &image).filter(|(topic, partition)| stop.costs_majority(topic.id, partition)).count();
     (partitions > 0).then(|| count(partitions, "partition"))
 }
 

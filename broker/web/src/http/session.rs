@@ -15,7 +15,7 @@ use super::{Port, browser};
 
 /// `GET`: says who the caller is.
 pub(super) async fn describe(caller: Caller) -> Json<Sorted<Session>> {
-    let has_groups_claim = caller.shell.config.sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some());
+    let has_groups_claim = caller.server.config().sso.as_ref().is_some_and(|sso| sso.groups_claim.is_some());
     let groups = has_groups_claim.then_some(&caller.session.token_groups);
     Json(Sorted(Session {
         user: caller.name().to_owned(),
@@ -38,13 +38,13 @@ struct LoginForm {
 
 /// `POST`: logs in.
 pub(super) async fn create(State(port): State<Port>, request: Request) -> Result<Response, HttpError> {
-    let shell = port.shell()?;
+    let server = port.server()?;
     let (parts, body) = request.into_parts();
-    browser::check(&shell.config, &parts)?;
-    if !shell.config.identifies_clients() {
+    browser::check(server.config(), &parts)?;
+    if !server.config().identifies_clients() {
         return Err(HttpError::invalid("this node has no logins, because none of its Kafka listeners has"));
     }
-    let address = check_for_login(shell, &parts)?;
+    let address = check_for_login(server, &parts)?;
     let headers = parts.headers.clone();
     let secret = match Json::from_request(Request::from_parts(parts, body), &port).await?.0 {
         LoginForm { user: Some(user), password: Some(password), token: None } => {
@@ -54,22 +54,22 @@ pub(super) async fn create(State(port): State<Port>, request: Request) -> Result
         _ => return Err(HttpError::invalid("send user and password, or token")),
     };
     let login = HttpLogin::check(&port, address, secret).await?;
-    let (session, cookies) = port.sessions.start(shell, &headers, login, None).await?;
+    let (session, cookies) = port.sessions.start(server, &headers, login, None).await?;
     Ok((AppendHeaders(cookies), describe(Caller::of_browser(&port, address, session)?).await).into_response())
 }
 
 /// `DELETE`: logs out.
 pub(super) async fn delete(caller: Caller, headers: HeaderMap) -> Result<impl IntoResponse, HttpError> {
     if let Some(session) = &caller.browser {
-        caller.port.sessions.end(&caller.shell, &session.secret).await?;
+        caller.port.sessions.end(&caller.server, &session.secret).await?;
     }
 
     // Behind a load balancer, the browser may also have sessions that single nodes know.
-    let shell = &caller.shell;
-    let mut cookies = vec![Cookie::ClusterSession.delete(shell, &headers)];
-    for cookie in shell.image().brokers.keys().map(|node_id| Cookie::NodeSession(*node_id)) {
-        if cookie.read(shell, &headers).is_some() {
-            cookies.push(cookie.delete(shell, &headers));
+    let server = &caller.server;
+    let mut cookies = vec![Cookie::ClusterSession.delete(server, &headers)];
+    for cookie in server.image().brokers.keys().map(|node_id| Cookie::NodeSession(*node_id)) {
+        if cookie.read(server, &headers).is_some() {
+            cookies.push(cookie.delete(server, &headers));
         }
     }
     Ok((StatusCode::NO_CONTENT, AppendHeaders(cookies)))

@@ -10,12 +10,12 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use highwater_common::json::api::Ticket;
 use highwater_common::json::sorted;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
@@ -56,7 +56,7 @@ pub(super) async fn create(
     caller: Caller,
     Json(request): Json<TicketRequest>,
 ) -> Result<Json<Sorted<Ticket>>, HttpError> {
-    let shell = &caller.shell;
+    let server = &caller.server;
     let topics = request.topics;
     let seconds = request.seconds.unwrap_or(DEFAULT_SECONDS);
     let longest = HTTP_SESSION_TIME.as_secs();
@@ -81,7 +81,7 @@ pub(super) async fn create(
             ends_ms: None,
         },
     };
-    let login = login.for_at_most(shell, Duration::from_secs(seconds));
+    let login = login.for_at_most(server, Duration::from_secs(seconds));
     let claims = TicketClaims {
         user: login.user,
         name: login.name,
@@ -91,7 +91,7 @@ pub(super) async fn create(
         has_all_groups: !login.token_groups.is_incomplete,
     };
     let text = URL_SAFE_NO_PAD.encode(sorted(&claims).to_string());
-    let ticket = format!("{text}.{}", signature(shell, &login.stamp, &text)?);
+    let ticket = format!("{text}.{}", signature(server, &login.stamp, &text)?);
     if ticket.len() > TICKET_BYTES {
         return Err(HttpError::invalid(format!(
             "the ticket would have {} bytes, and the limit is {TICKET_BYTES}: name fewer topics, or use a token with fewer groups",
@@ -102,9 +102,9 @@ pub(super) async fn create(
 }
 
 /// Signs the claims together with the user's password, so that the ticket ends with it.
-fn signature(shell: &Shell, stamp: &[u8], claims: &str) -> Result<String, HttpError> {
+fn signature(server: &Server, stamp: &[u8], claims: &str) -> Result<String, HttpError> {
     let no_secret = "the cluster has not stored its secret yet: try again";
-    let secret = shell.image().security.secret.clone();
+    let secret = server.image().security.secret.clone();
     let secret = secret.ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, no_secret))?;
     let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.0);
     Ok(URL_SAFE_NO_PAD.encode(hmac::sign(&key, &[b"ticket ", stamp, claims.as_bytes()].concat())))
@@ -121,15 +121,15 @@ impl FromRequestParts<Port> for ReadingCaller {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, port: &Port) -> Result<Self, HttpError> {
-        let shell = port.shell()?;
+        let server = port.server()?;
         let query = Query::of(request)?;
-        let ticket = if shell.config.identifies_clients() { query.get("ticket") } else { None };
+        let ticket = if server.config().identifies_clients() { query.get("ticket") } else { None };
         let Some(ticket) = ticket else {
             return Ok(Self { caller: Caller::from_request_parts(request, port).await?, topics: None });
         };
-        browser::check(&shell.config, request)?;
-        let address = check_for_login(shell, request)?;
-        let Some((login, topics)) = verify(shell, ticket) else {
+        browser::check(server.config(), request)?;
+        let address = check_for_login(server, request)?;
+        let Some((login, topics)) = verify(server, ticket) else {
             return Err(HttpError::needs_login(
                 "the ticket is invalid or has expired: get another from POST /v1/tickets",
             ));
@@ -138,12 +138,12 @@ impl FromRequestParts<Port> for ReadingCaller {
     }
 }
 
-fn verify(shell: &Shell, ticket: &str) -> Option<(HttpLogin, Vec<String>)> {
+fn verify(server: &Server, ticket: &str) -> Option<(HttpLogin, Vec<String>)> {
     let (text, signed) = ticket.split_once('.')?;
     let TicketClaims { user, name, topics, ends_ms, groups, has_all_groups } =
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
     let token_groups = TokenGroups::new(groups, !has_all_groups);
-    let login = HttpLogin { stamp: password_stamp(shell, &user), user, name, token_groups, ends_ms: Some(ends_ms) };
-    let is_signed = signature(shell, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
-    (bool::from(is_signed) && login.is_valid(shell)).then_some((login, topics))
+    let login = HttpLogin { stamp: password_stamp(server, &user), user, name, token_groups, ends_ms: Some(ends_ms) };
+    let is_signed = signature(server, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
+    (bool::from(is_signed) && login.is_valid(server)).then_some((login, topics))
 }

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use highwater_core::group::{GroupReport, GroupSummary, LastUse};
 use highwater_core::machine::Machine;
 use highwater_core::txn::{Description, TxnMachine};
+use highwater_features::server::Server;
 use highwater_node::Replica;
 use highwater_services::base::memory::{free_for_buffers, scaled};
-use highwater_services::shell::Shell;
 use highwater_storage::journal::record::LogId;
 
 use super::limits::{COORDINATOR_WAIT, GROUP_SERIES_BYTES};
@@ -50,18 +50,18 @@ struct MachineReader {
 }
 
 impl Coordinated {
-    pub(super) fn read(shell: &Shell) -> Self {
+    pub(super) fn read(server: &Server) -> Self {
         let max_bytes = (free_for_buffers() / PAGE_MEMORY_FACTOR).clamp(scaled(GROUP_SERIES_BYTES), GROUP_SERIES_BYTES);
-        Self::read_at_most(shell, max_bytes)
+        Self::read_at_most(server, max_bytes)
     }
 
     /// Reads the groups whose lines would take up to so many bytes.
-    pub(super) fn read_at_most(shell: &Shell, max_bytes: usize) -> Self {
-        let image = shell.image();
-        let wall = shell.clock().earliest();
+    pub(super) fn read_at_most(server: &Server, max_bytes: usize) -> Self {
+        let image = server.image();
+        let wall = server.clock().earliest();
         let mut reader = MachineReader { wait_left: COORDINATOR_WAIT, blocked: BTreeSet::new() };
 
-        let coordinators = shell.node.groups();
+        let coordinators = server.node().groups();
         let mut ranked = Vec::new();
         for (position, coordinator) in coordinators.iter().enumerate() {
             reader.read(coordinator, |machine| {
@@ -78,7 +78,7 @@ impl Coordinated {
         }
 
         let mut transactions = Vec::new();
-        for coordinator in shell.node.txns() {
+        for coordinator in server.node().txns() {
             transactions.extend(reader.read(&coordinator, TxnMachine::unfinished).unwrap_or_default());
         }
         Self { groups, omitted_groups, transactions, blocked_coordinators: reader.blocked.len() }

@@ -1,32 +1,36 @@
 //! Metrics of who uses the disk, and who waits for it.
 
+use highwater_features::server::Server;
 use highwater_services::base::disk_load::name_of;
 use highwater_services::base::inodes::Inodes;
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 use highwater_storage::disk_queue::DiskWork;
 
-pub(super) fn write(page: &mut Page, shell: &Shell) {
+pub(super) fn write(page: &mut Page, server: &Server) {
     let help = "Share of the last 10 s in which producers or background work waited for the disk.";
-    page.gauge("highwater_disk_saturation_ratio", help, shell.metrics.disk_load.saturation());
+    page.gauge("highwater_disk_saturation_ratio", help, server.telemetry().metrics().disk_load.saturation());
 
-    if let Some(inodes) = Inodes::of(&shell.config.dir) {
+    if let Some(inodes) = Inodes::of(&server.config().dir) {
         page.gauge("highwater_disk_free_inodes", "Free inodes on the disk of the data directory.", inodes.free);
     }
 
-    let admission = &shell.admission;
+    let admission = server.limits().admission();
     let help = "Bytes that may wait for the next flush before large producers wait.";
     page.gauge("highwater_flush_limit_bytes", help, admission.limit_bytes());
     page.gauge("highwater_producers_waiting", "Producers that wait because the disk is behind.", admission.waiting());
     let help = "Time that producers have waited because the disk was behind.";
     page.counter("highwater_producer_wait_seconds_total", help, admission.waited().as_secs_f64());
 
-    let queue = shell.node.store().disk_queue();
+    let queue = server.node().store().disk_queue();
     let help = "Bytes of background work that may be at the disk at a time.";
     page.gauge("highwater_disk_window_bytes", help, queue.window_bytes());
 
     let help = "Time of a small flush that has the disk to itself, as lately measured.";
-    page.gauge("highwater_disk_delay_seconds", help, shell.node.store().journal_queue().estimate().delay.as_secs_f64());
+    page.gauge(
+        "highwater_disk_delay_seconds",
+        help,
+        server.node().store().journal_queue().estimate().delay.as_secs_f64(),
+    );
 
     let uses = DiskWork::ALL.map(|work| (format!("work=\"{}\"", name_of(work)), queue.use_by(work)));
     let name = "highwater_disk_work_seconds_total";

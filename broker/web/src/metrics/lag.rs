@@ -6,35 +6,35 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use highwater_core::group::GroupReport;
+use highwater_features::server::Server;
 use highwater_kafka::api::groups::lag::{Lags, offset_position, queue_positions};
 use highwater_node::Lag;
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 
 use super::coordinators::Coordinated;
 use super::limits::{LAG_TIME, PEER_LAG_WAIT};
 
 /// Asks other nodes for the lag of groups in the partitions that have no replica here.
-pub(super) async fn fetch(shell: &Shell, reports: &[GroupReport]) -> Lags {
+pub(super) async fn fetch(server: &Server, reports: &[GroupReport]) -> Lags {
     let offsets = reports.iter().flat_map(|group| &group.offsets).map(offset_position);
     let queues = reports.iter().flat_map(|group| &group.queues).flat_map(queue_positions);
     let positions = offsets.chain(queues).collect();
     let uncommitted = reports.iter().flat_map(|group| &group.uncommitted).collect();
-    Lags::fetch_within(shell, positions, uncommitted, PEER_LAG_WAIT).await
+    Lags::fetch_within(server, positions, uncommitted, PEER_LAG_WAIT).await
 }
 
 /// Returns the lag of each offset, whichever node coordinates its group.
 #[cfg(feature = "console")]
 pub(crate) async fn measure(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     offsets: Vec<highwater_core::group::ReportedOffset>,
 ) -> Vec<Option<Lag>> {
     let positions = offsets.iter().map(offset_position).collect();
-    let lags = Lags::fetch(shell, positions).await;
-    let shell = Arc::clone(shell);
-    let image = shell.image();
+    let lags = Lags::fetch(server, positions).await;
+    let server = Arc::clone(server);
+    let image = server.image();
     // The age of a record may have to be read from the disk.
-    let measure = move || offsets.iter().map(|offset| lags.of(&shell, &image, offset_position(offset))).collect();
+    let measure = move || offsets.iter().map(|offset| lags.of(&server, &image, offset_position(offset))).collect();
     tokio::task::spawn_blocking(measure).await.unwrap_or_default()
 }
 
@@ -65,9 +65,9 @@ impl PartitionLag {
     }
 }
 
-pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, lags: &Lags) {
-    let image = shell.image();
-    let now = shell.clock().best_guess().0;
+pub(super) fn write(page: &mut Page, server: &Server, coordinated: &Coordinated, lags: &Lags) {
+    let image = server.image();
+    let now = server.clock().best_guess().0;
     let started = Instant::now();
     let mut omitted_groups = coordinated.omitted_groups;
     // Many groups are at the same offset, and each measurement may read from the disk.
@@ -86,10 +86,10 @@ pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, l
         page.sample("kafka_consumergroup_members", &group_label, group.members);
 
         let positions = group.offsets.iter().map(offset_position);
-        let offsets = positions.map(|at| (at, *measured.entry(at).or_insert_with(|| lags.of(shell, &image, at))));
+        let offsets = positions.map(|at| (at, *measured.entry(at).or_insert_with(|| lags.of(server, &image, at))));
         // The start of a queue counts as its committed offset.
         let queues = group.queues.iter().filter(|queue| queue.start >= 0).map(|queue| {
-            ((queue.topic.as_str(), queue.partition, queue.start, None), lags.of_queue(shell, &image, queue))
+            ((queue.topic.as_str(), queue.partition, queue.start, None), lags.of_queue(server, &image, queue))
         });
         for ((topic, partition, committed, _), lag) in offsets.chain(queues) {
             let labels = format!("{group_label},topic=\"{}\"", escape_label(topic));
@@ -101,7 +101,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell, coordinated: &Coordinated, l
         }
 
         for partition in &group.uncommitted {
-            let Some(lag) = lags.of_uncommitted(shell, &image, partition) else { continue };
+            let Some(lag) = lags.of_uncommitted(server, &image, partition) else { continue };
             let labels = format!("{group_label},topic=\"{}\"", escape_label(&partition.topic));
             let sum = without_commit.entry(labels).or_default();
             *sum = sum.saturating_add(lag.records);

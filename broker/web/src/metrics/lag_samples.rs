@@ -6,11 +6,11 @@ use std::time::Instant;
 
 use highwater_core::controller::image::Image;
 use highwater_core::group::GroupReport;
+use highwater_features::server::Server;
 use highwater_kafka::api::groups::lag::{Lags, offset_position};
 use highwater_node::Lag;
 use highwater_protocol::message::describe_load_response::LagSample;
 use highwater_services::base::lag_history::MOST_SAMPLES;
-use highwater_services::shell::Shell;
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::coordinators::Coordinated;
@@ -23,19 +23,19 @@ const PAGE_BYTES: usize = 1 << 20;
 const UNKNOWN_AGE_MS: i64 = -1;
 
 /// Returns a sample for each topic of each group. The groups that were used last come first.
-pub(crate) async fn measure(shell: &Arc<Shell>, time_ms: i64) -> Result<Vec<(String, LagSample)>, JoinError> {
-    let reading = Arc::clone(shell);
+pub(crate) async fn measure(server: &Arc<Server>, time_ms: i64) -> Result<Vec<(String, LagSample)>, JoinError> {
+    let reading = Arc::clone(server);
     let groups = spawn_blocking(move || Coordinated::read_at_most(&reading, PAGE_BYTES).groups).await?;
-    let lags = lag::fetch(shell, &groups).await;
+    let lags = lag::fetch(server, &groups).await;
 
     // The age of a record may have to be read from the disk.
-    let shell = Arc::clone(shell);
+    let server = Arc::clone(server);
     spawn_blocking(move || {
-        let image = shell.image();
+        let image = server.image();
         let started = Instant::now();
         let mut samples = Vec::new();
         for group in &groups {
-            let of_group = samples_of(group, &shell, &image, &lags, time_ms);
+            let of_group = samples_of(group, &server, &image, &lags, time_ms);
             // A part of a group's topics would look like less lag.
             if samples.len() + of_group.len() <= MOST_SAMPLES {
                 samples.extend(of_group.into_iter().map(|sample| (group.id.clone(), sample)));
@@ -50,9 +50,9 @@ pub(crate) async fn measure(shell: &Arc<Shell>, time_ms: i64) -> Result<Vec<(Str
 }
 
 /// Leaves out the partitions whose lag is unknown, as the page of a group does.
-fn samples_of(group: &GroupReport, shell: &Shell, image: &Image, lags: &Lags, time_ms: i64) -> Vec<LagSample> {
-    let offsets = group.offsets.iter().map(|offset| (&offset.topic, lags.of(shell, image, offset_position(offset))));
-    let queues = group.queues.iter().map(|queue| (&queue.topic, lags.of_queue(shell, image, queue)));
+fn samples_of(group: &GroupReport, server: &Server, image: &Image, lags: &Lags, time_ms: i64) -> Vec<LagSample> {
+    let offsets = group.offsets.iter().map(|offset| (&offset.topic, lags.of(server, image, offset_position(offset))));
+    let queues = group.queues.iter().map(|queue| (&queue.topic, lags.of_queue(server, image, queue)));
 
     let mut samples = BTreeMap::new();
     for (name, lag) in offsets.chain(queues) {

@@ -1,25 +1,25 @@
 //! Metrics of mirrors, and of the mirrored partitions that this node leads.
 
+use highwater_features::server::Server;
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::Severity;
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 
 use super::labels;
 
-pub(super) fn write(page: &mut Page, shell: &Shell) {
-    write_partitions(page, shell);
-    write_findings(page, shell);
+pub(super) fn write(page: &mut Page, server: &Server) {
+    write_partitions(page, server);
+    write_findings(page, server);
 }
 
-fn write_findings(page: &mut Page, shell: &Shell) {
+fn write_findings(page: &mut Page, server: &Server) {
     page.family("highwater_mirror_findings", "gauge", "What a mirror does not copy, or what will not work here.");
-    if shell.node.controller().serving().is_none() {
+    if server.node().controller().serving().is_none() {
         return;
     }
 
-    for mirror in shell.image().mirrors.iter() {
-        let findings = shell.mirrors.findings_of(mirror.uuid());
+    for mirror in server.image().mirrors.iter() {
+        let findings = server.mirrors().findings_of(mirror.uuid());
         for (severity, name) in [(Severity::Warning, "warning"), (Severity::Blocking, "blocking")] {
             let count = findings.iter().filter(|finding| finding.severity == severity).count();
             page.sample("highwater_mirror_findings", &format!("mirror=\"{}\",severity=\"{name}\"", mirror.name), count);
@@ -27,11 +27,11 @@ fn write_findings(page: &mut Page, shell: &Shell) {
     }
 }
 
-fn write_partitions(page: &mut Page, shell: &Shell) {
-    let image = shell.image();
+fn write_partitions(page: &mut Page, server: &Server) {
+    let image = server.image();
     let mut led: Vec<(String, MirroredPartition)> = Vec::new();
     for topic in image.mirrors.topics().filter(|topic| topic.is_copied()) {
-        for partition in shell.mirrors.progress.partitions(topic.uuid()) {
+        for partition in server.mirrors().partitions_of(topic.uuid()) {
             led.push((format!("mirror=\"{}\",{}", topic.mirror, labels(&topic.name, partition.partition)), partition));
         }
     }

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use highwater_core::controller::image::Image;
 use highwater_core::memory::StateKind;
 use highwater_features::registry::write::max_bytes;
+use highwater_features::server::Server;
 use highwater_kafka::api::groups::lag::Lags;
 use highwater_kafka::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use highwater_node::Partition;
@@ -28,8 +29,6 @@ use highwater_services::base::memory;
 use highwater_services::base::page::Page;
 use highwater_services::base::sharing::{CallerId, Pool};
 use highwater_services::events::output::STDERR;
-use highwater_services::memory_users;
-use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::task::JoinError;
 
@@ -39,79 +38,83 @@ pub(crate) use self::viewer::Viewer;
 
 /// Returns all metrics in Prometheus' text format. Series with names that the viewer may not see are aggregated.
 pub(crate) async fn scrape(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     threads: &Arc<Pool>,
     viewer: Viewer,
     aggregator: Arc<Mutex<Aggregator>>,
 ) -> Result<String, JoinError> {
-    let coordinated = on_thread(shell, threads, Coordinated::read).await?;
-    let lags = lag::fetch(shell, &coordinated.groups).await;
-    let write = move |shell: &Shell| {
-        let image = shell.image();
-        let sees_all = viewer.sees_all(shell, &image);
-        let page = text(shell, &coordinated, &lags, sees_all);
+    let coordinated = on_thread(server, threads, Coordinated::read).await?;
+    let lags = lag::fetch(server, &coordinated.groups).await;
+    let write = move |server: &Server| {
+        let image = server.image();
+        let sees_all = viewer.sees_all(server, &image);
+        let page = text(server, &coordinated, &lags, sees_all);
         if sees_all {
             return page;
         }
-        aggregator.lock().without_names(&page, |label| viewer.sees(shell, &image, label))
+        aggregator.lock().without_names(&page, |label| viewer.sees(server, &image, label))
     };
-    on_thread(shell, threads, write).await
+    on_thread(server, threads, write).await
 }
 
 /// Runs a step that takes long, or reads from the disk.
 async fn on_thread<T: Send + 'static>(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     threads: &Arc<Pool>,
-    step: impl FnOnce(&Shell) -> T + Send + 'static,
+    step: impl FnOnce(&Server) -> T + Send + 'static,
 ) -> Result<T, JoinError> {
     // Callers have taken turns for their pages already.
     let thread = threads.take(CallerId::new("", (), ()), 1).await;
-    let shell = Arc::clone(shell);
+    let server = Arc::clone(server);
     let done = tokio::task::spawn_blocking(move || {
         let _thread = thread;
-        step(&shell)
+        step(&server)
     });
     done.await
 }
 
-fn text(shell: &Shell, coordinated: &Coordinated, lags: &Lags, sees_all: bool) -> String {
+fn text(server: &Server, coordinated: &Coordinated, lags: &Lags, sees_all: bool) -> String {
     let mut page = Page::default();
-    write_state(&mut page, shell);
-    write_memory(&mut page, shell);
-    shell.certificates.write_metrics(&mut page);
-    shell.metrics.write(&mut page);
-    shell.budget.pools.write_metrics(&mut page);
-    disk::write(&mut page, shell);
+    write_state(&mut page, server);
+    write_memory(&mut page, server);
+    server.security().certificates().write_metrics(&mut page);
+    server.telemetry().metrics().write(&mut page);
+    server.limits().budget().pools.write_metrics(&mut page);
+    disk::write(&mut page, server);
     process::write(&mut page);
-    write_nodes(&mut page, shell);
-    write_partitions(&mut page, shell);
-    shell.metrics.traffic.write(&mut page, &shell.node);
-    lag::write(&mut page, shell, coordinated, lags);
-    queues::write(&mut page, shell);
-    remote::write(&mut page, shell);
-    mirrors::write(&mut page, shell);
-    prefix_limits::write(&mut page, shell, sees_all);
-    transactions::write(&mut page, shell, &coordinated.transactions);
+    write_nodes(&mut page, server);
+    write_partitions(&mut page, server);
+    server.telemetry().metrics().traffic.write(&mut page, server.node());
+    lag::write(&mut page, server, coordinated, lags);
+    queues::write(&mut page, server);
+    remote::write(&mut page, server);
+    mirrors::write(&mut page, server);
+    prefix_limits::write(&mut page, server, sees_all);
+    transactions::write(&mut page, server, &coordinated.transactions);
     let help = "Coordinators whose groups or transactions this page leaves out, because they wait for the disk.";
     page.gauge("highwater_metrics_blocked_coordinators", help, coordinated.blocked_coordinators);
-    shell.deliveries.write_metrics(&mut page);
-    shell.buckets.write_metrics(&mut page);
+    server.push().deliveries().write_metrics(&mut page);
+    server.data().buckets().write_metrics(&mut page);
     page.0
 }
 
-fn write_state(page: &mut Page, shell: &Shell) {
-    let store = shell.node.store();
+fn write_state(page: &mut Page, server: &Server) {
+    let store = server.node().store();
     page.counter(
         "highwater_would_deny_total",
         "Operations that ACLs would have denied, but security.enforce=false allowed. The log has them.",
-        shell.authorizer.would_deny(),
+        server.security().authorizer().would_deny(),
     );
     page.gauge(
         "highwater_security_enforced",
         "0 if security.enforce=false lets clients and nodes in without TLS, a login or permission; otherwise 1.",
-        usize::from(!shell.config.security.reports_only),
+        usize::from(!server.config().security.reports_only),
     );
-    page.gauge("highwater_unflushed_bytes", "Bytes of entries that are not flushed yet.", shell.node.unflushed_bytes());
+    page.gauge(
+        "highwater_unflushed_bytes",
+        "Bytes of entries that are not flushed yet.",
+        server.node().unflushed_bytes(),
+    );
     page.gauge(
         "highwater_unsynced_segment_bytes",
         "Segment bytes that are in the page cache, but may not be on the disk yet.",
@@ -124,24 +127,24 @@ fn write_state(page: &mut Page, shell: &Shell) {
         store.journal_free_bytes(),
     );
     page.counter("highwater_lost_log_lines_total", "Log lines that standard error did not take.", STDERR.lost_lines());
-    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.count());
+    page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", server.data().sessions().count());
 
-    shell.schemas.cache.write_metrics(page);
-    let registry = &shell.image().registry;
+    server.schemas().cache().write_metrics(page);
+    let registry = &server.image().registry;
     page.gauge("highwater_registry_schemas", "Schemas in all contexts of the registry.", registry.schema_count());
     page.gauge("highwater_registry_bytes", "Bytes that count against registry.max.bytes.", registry.bytes());
-    page.gauge("highwater_registry_max_bytes", "The value of registry.max.bytes.", max_bytes(shell));
+    page.gauge("highwater_registry_max_bytes", "The value of registry.max.bytes.", max_bytes(server.schemas()));
 }
 
-fn write_memory(page: &mut Page, shell: &Shell) {
-    let uses = StateKind::ALL.map(|kind| (format!("kind=\"{}\"", kind.name()), shell.node.state_use(kind)));
+fn write_memory(page: &mut Page, server: &Server) {
+    let uses = StateKind::ALL.map(|kind| (format!("kind=\"{}\"", kind.name()), server.node().state_use(kind)));
     let help = "Estimated memory of the producers, groups or transactional ids of all replicas here.";
     page.each("highwater_state_bytes", help, &uses, |used| i64::try_from(used.bytes).ok());
     let help = "The size of that kind of state at which new clients have to wait.";
     page.each("highwater_state_max_bytes", help, &uses, |used| i64::try_from(used.max_bytes).ok());
 
-    let segments = shell.node.store().segment_memory();
-    let used = shell.node.segment_use();
+    let segments = server.node().store().segment_memory();
+    let used = server.node().segment_use();
     page.gauge("highwater_segments", "Segments of all replicas here.", segments.segments);
     let help = "Estimated memory for the lists of segments, here and in the bucket.";
     page.gauge("highwater_segment_memory_bytes", help, used.bytes);
@@ -160,7 +163,7 @@ fn write_memory(page: &mut Page, shell: &Shell) {
         let help = "Memory that counts against the limit and that the kernel cannot reclaim, including socket buffers.";
         page.gauge("highwater_memory_used_bytes", help, container.used_bytes);
 
-        let breakdown = memory_users::breakdown(shell);
+        let breakdown = server.memory_users().breakdown();
         let parts: Vec<_> =
             breakdown.parts().map(|(user, bytes)| (format!("kind=\"{}\"", user.name()), bytes)).collect();
         let help = "Estimated part of the used memory, by what uses it.";
@@ -169,9 +172,9 @@ fn write_memory(page: &mut Page, shell: &Shell) {
 }
 
 /// Writes which nodes this one hears.
-fn write_nodes(page: &mut Page, shell: &Shell) {
-    let image = shell.image();
-    let node = &shell.node;
+fn write_nodes(page: &mut Page, server: &Server) {
+    let image = server.image();
+    let node = server.node();
     let alive = image.brokers.keys().filter(|node_id| node.is_alive(**node_id));
     page.gauge("kafka_brokers", "Nodes in the cluster that are alive.", alive.count());
     page.family("highwater_peer_silent", "gauge", "1 if this node gets no heartbeats from another one.");
@@ -181,7 +184,7 @@ fn write_nodes(page: &mut Page, shell: &Shell) {
     let help = "1 if this node leaves its leaderships to others because of a slow disk or a broken link.";
     page.gauge("highwater_node_set_aside", help, u8::from(node.is_demoted(node.identity().node_id)));
     let help = "How far this host's clock is ahead of those of most nodes, if the node uses their time; otherwise 0.";
-    page.gauge("highwater_clock_skew_seconds", help, shell.clock().outvoted_by_ms() / 1000);
+    page.gauge("highwater_clock_skew_seconds", help, server.clock().outvoted_by_ms() / 1000);
 
     let queues = image.brokers.keys().filter_map(|peer| Some((format!("peer=\"{peer}\""), node.peer_queue(*peer)?)));
     page.family("highwater_peer_window_bytes", "gauge", "Bytes of entries that may be on their way to another node.");
@@ -195,17 +198,17 @@ fn write_nodes(page: &mut Page, shell: &Shell) {
 }
 
 /// Writes metrics of partitions. Names beginning with `kafka_` are those of kafka_exporter.
-fn write_partitions(page: &mut Page, shell: &Shell) {
-    let image = shell.image();
+fn write_partitions(page: &mut Page, server: &Server) {
+    let image = server.image();
     page.family("kafka_topic_partitions", "gauge", "Partitions of a topic.");
     for topic in image.topics() {
         page.sample("kafka_topic_partitions", &format!("topic=\"{}\"", topic.name), topic.partitions.len());
     }
-    let partitions = shell.node.partitions().into_iter();
+    let partitions = server.node().partitions().into_iter();
     let replicas: Vec<(String, Arc<dyn Partition>)> =
         partitions.map(|replica| (labels(&replica.key().topic, replica.key().partition), replica)).collect();
-    write_replicas(page, shell, &replicas);
-    write_leadership(page, shell, &image, &replicas);
+    write_replicas(page, server, &replicas);
+    write_leadership(page, server, &image, &replicas);
 }
 
 fn labels(topic: &str, partition: i32) -> String {
@@ -213,8 +216,8 @@ fn labels(topic: &str, partition: i32) -> String {
 }
 
 /// Writes metrics of the replicas on this node.
-fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn Partition>)]) {
-    let node_id = i64::from(shell.node.identity().node_id);
+fn write_replicas(page: &mut Page, server: &Server, replicas: &[(String, Arc<dyn Partition>)]) {
+    let node_id = i64::from(server.node().identity().node_id);
     page.each("kafka_topic_partition_current_offset", "High watermark of the partition.", replicas, |replica| {
         Some(replica.serving()?.view.high_watermark.0)
     });
@@ -240,13 +243,13 @@ fn write_replicas(page: &mut Page, shell: &Shell, replicas: &[(String, Arc<dyn P
 
 /// Writes the state of partitions that are led here, and of all partitions without a leader: those have no leader that could report
 /// them, and perhaps no live replica either.
-fn write_leadership(page: &mut Page, shell: &Shell, image: &Image, replicas: &[(String, Arc<dyn Partition>)]) {
-    let node_id = shell.node.identity().node_id;
+fn write_leadership(page: &mut Page, server: &Server, image: &Image, replicas: &[(String, Arc<dyn Partition>)]) {
+    let node_id = server.node().identity().node_id;
     let mut reported = Vec::new();
     let mut serving = BTreeMap::new();
     for topic in image.topics() {
         for partition in &topic.partitions {
-            let leader = PartitionLeader::of(shell, topic, partition.index);
+            let leader = PartitionLeader::of(server, topic, partition.index);
             let has_leader = leader.error.is_none();
             if has_leader && leader.node_id != node_id {
                 continue;
@@ -255,7 +258,7 @@ fn write_leadership(page: &mut Page, shell: &Shell, image: &Image, replicas: &[(
             if !has_leader {
                 serving.insert(labels.clone(), 0);
             }
-            let nodes = ReplicaNodes::of(shell, partition, &leader);
+            let nodes = ReplicaNodes::of(server, partition, &leader);
             reported.push((labels, (leader, nodes)));
         }
     }

@@ -1,13 +1,13 @@
 //! Metrics of what prefixes use, beside their limits. Each node shows the figures of the whole cluster.
 
+use highwater_features::server::Server;
 use highwater_protocol::limit::Amount;
 use highwater_services::base::page::Page;
 use highwater_services::prefix_limits::used;
-use highwater_services::shell::Shell;
 
 /// A page without `has_names` gets the prefix that is closest to its limit: a sum would hide a full one.
-pub(super) fn write(page: &mut Page, shell: &Shell, has_names: bool) {
-    let image = shell.image();
+pub(super) fn write(page: &mut Page, server: &Server, has_names: bool) {
+    let image = server.image();
     for (amount, use_name, limit_name, what) in [
         (Amount::Disk, "highwater_prefix_disk_bytes", "highwater_prefix_disk_max_bytes", "Bytes of all replicas"),
         (Amount::Partitions, "highwater_prefix_partitions", "highwater_prefix_max_partitions", "Partitions"),
@@ -18,7 +18,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell, has_names: bool) {
         let mut prefixes: Vec<_> = limited.map(|limits| (format!("prefix=\"{}\"", limits.prefix), limits)).collect();
         if !has_names {
             let ratios = prefixes.into_iter().map(|(_, limits)| {
-                let usage = used(shell, &image, limits, amount).unwrap_or(0);
+                let usage = used(server.cluster(), &image, limits, amount).unwrap_or(0);
                 let limit = limits.amount(amount).expect("the others were filtered out");
                 (usage as f64 / limit.max(1) as f64, limits)
             });
@@ -30,7 +30,9 @@ pub(super) fn write(page: &mut Page, shell: &Shell, has_names: bool) {
         }
 
         let help = format!("{what} that a prefix has.");
-        page.each(use_name, &help, &prefixes, |limits| used(shell, &image, limits, amount).map(u64::cast_signed));
+        page.each(use_name, &help, &prefixes, |limits| {
+            used(server.cluster(), &image, limits, amount).map(u64::cast_signed)
+        });
         let help = format!("{what} that a prefix may have.");
         page.each(limit_name, &help, &prefixes, |limits| limits.amount(amount).map(u64::cast_signed));
     }

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use highwater_core::controller::image::Image;
+use highwater_features::server::Server;
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::lag::escape_label;
 
-pub(super) fn write(page: &mut Page, shell: &Shell) {
-    let image = shell.image();
+pub(super) fn write(page: &mut Page, server: &Server) {
+    let image = server.image();
     page.gauge(
         "highwater_share_sessions",
         "Share sessions: one for each share consumer that fetches here.",
-        shell.queues.sessions.len(),
+        server.data().queues().sessions.len(),
     );
 
     page.family(
@@ -22,7 +22,7 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
         "counter",
         "Dead letters that were written for the records of a topic.",
     );
-    let written = shell.queues.written_dead_letters.lock().clone();
+    let written = server.data().queues().written_dead_letters.lock().clone();
     for ((group, topic_id), count) in written {
         if let Some(labels) = queue_labels(&image, &group, topic_id) {
             page.sample("highwater_queue_dead_letters_total", &labels, count);
@@ -34,14 +34,14 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
         "counter",
         "Records that left a queue without being done, and without a dead letter.",
     );
-    for ((group, topic_id, reason), count) in shell.node.dropped_records() {
+    for ((group, topic_id, reason), count) in server.node().dropped_records() {
         if let Some(labels) = queue_labels(&image, &group, topic_id) {
             page.sample("highwater_queue_dropped_total", &format!("{labels},reason=\"{}\"", reason.name()), count);
         }
     }
 
     let mut unwritten: BTreeMap<String, usize> = BTreeMap::new();
-    for (id, (count, _)) in shell.queues.unwritten_dead_letters.lock().iter() {
+    for (id, (count, _)) in server.data().queues().unwritten_dead_letters.lock().iter() {
         if let Some(labels) = queue_labels(&image, &id.group, id.topic_id) {
             *unwritten.entry(labels).or_default() += count;
         }

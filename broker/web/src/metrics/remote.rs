@@ -1,30 +1,30 @@
 //! Metrics of tiered storage and backups.
 
+use highwater_features::server::Server;
 use highwater_kafka::api::cluster::remote_storage::RemoteView;
 use highwater_node::tiering::Ownership;
 use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 
 use super::labels;
 
-pub(super) fn write(page: &mut Page, shell: &Shell) {
-    let image = shell.image();
-    let view = RemoteView::new(shell, &image);
+pub(super) fn write(page: &mut Page, server: &Server) {
+    let image = server.image();
+    let view = RemoteView::new(server, &image);
     let bucket = view.bucket();
     let topics = view.topics().collect::<Vec<_>>();
-    let is_owned = shell.node.bucket_status().ownership == Ownership::Ours;
+    let is_owned = server.node().bucket_status().ownership == Ownership::Ours;
     write_bucket(page, &bucket, is_owned, &topics);
     write_partitions(page, &topics);
 
-    let lacks_objects = usize::from(shell.node.missing_objects().is_some());
+    let lacks_objects = usize::from(server.node().missing_objects().is_some());
     page.gauge(
         "highwater_remote_objects_missing",
         "1 if the bucket lacks objects of a partition led here.",
         lacks_objects,
     );
 
-    let counts = shell.reads.remote.counts();
+    let counts = server.data().reads().remote.counts();
     page.gauge("highwater_remote_cache_bytes", "Blocks of old records in memory.", counts.cache_bytes);
     page.counter("highwater_remote_cache_loads_total", "Downloads for reads of old records.", counts.downloads);
     page.counter("highwater_remote_cache_loaded_bytes_total", "Bytes of those downloads.", counts.downloaded_bytes);

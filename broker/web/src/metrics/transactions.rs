@@ -1,11 +1,11 @@
 //! Metrics of the transactions that this node coordinates.
 
 use highwater_core::txn::Description;
+use highwater_features::server::Server;
 use highwater_services::base::page::Page;
-use highwater_services::shell::Shell;
 
-pub(super) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
-    let now = shell.clock().best_guess().0;
+pub(super) fn write(page: &mut Page, server: &Server, unfinished: &[Description]) {
+    let now = server.clock().best_guess().0;
     let oldest = unfinished.iter().filter_map(|transaction| Some(transaction.started?.0)).fold(now, i64::min);
     let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|transaction| transaction.is_ongoing());
     page.gauge("highwater_transactions_open", "Transactions that are neither committed nor aborted yet.", open.len());
@@ -22,6 +22,6 @@ pub(super) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) 
     page.counter(
         "highwater_hanging_transactions_aborted_total",
         "Transactions that this node aborted in a partition because no coordinator knew them.",
-        shell.node.hanging_transactions_aborted(),
+        server.node().hanging_transactions_aborted(),
     );
 }

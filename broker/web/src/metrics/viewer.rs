@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_services::security::access::Resource;
 use highwater_services::security::{Access, Session};
-use highwater_services::shell::Shell;
 
 use super::aggregation::Label;
 
@@ -21,16 +21,16 @@ pub(crate) enum Viewer {
 
 impl Viewer {
     /// Whether it may describe the cluster, which includes all names, as it does for events.
-    pub(super) fn sees_all(&self, shell: &Shell, image: &Image) -> bool {
-        self.may_describe(shell, image, Resource::Cluster)
+    pub(super) fn sees_all(&self, server: &Server, image: &Image) -> bool {
+        self.may_describe(server, image, Resource::Cluster)
     }
 
     /// Whether the ACLs of a topic or a group show it this label.
-    pub(super) fn sees(&self, shell: &Shell, image: &Image, label: &Label<'_>) -> bool {
+    pub(super) fn sees(&self, server: &Server, image: &Image, label: &Label<'_>) -> bool {
         match label.name {
-            "topic" => self.may_describe(shell, image, Resource::Topic(&label.value)),
+            "topic" => self.may_describe(server, image, Resource::Topic(&label.value)),
             "consumergroup" | "group" | "subscription" => {
-                self.may_describe(shell, image, Resource::Group(&label.value))
+                self.may_describe(server, image, Resource::Group(&label.value))
             }
             // The topic beside it decides.
             "partition" => true,
@@ -38,9 +38,15 @@ impl Viewer {
         }
     }
 
-    fn may_describe(&self, shell: &Shell, image: &Image, resource: Resource<'_>) -> bool {
+    fn may_describe(&self, server: &Server, image: &Image, resource: Resource<'_>) -> bool {
         let Self::Client(session) = self else { return false };
-        let access = shell.authorizer.decide(image, session, Operation::Describe, resource.kind(), resource.name());
+        let access = server.security().authorizer().decide(
+            image,
+            session,
+            Operation::Describe,
+            resource.kind(),
+            resource.name(),
+        );
         access == Access::Allowed
     }
 }

@@ -10,10 +10,10 @@ use highwater_core::data::mirror::MirrorRequest;
 use highwater_node::DiskReservation;
 use highwater_services::base::admission::Share;
 use highwater_services::prefix_limits::{DiskClaim, NoDisk, RESERVATION_WAIT};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::partition::{CopyFailure, LedPartition};
+use crate::mirror::service::Mirrors;
 
 /// A topic's name, and a partition.
 type Key = (Arc<str>, i32);
@@ -38,20 +38,20 @@ impl Appends {
     /// Reserves disk space for a partition's fetched records, within the limits of the topic's prefixes.
     pub(super) async fn reserve(
         &mut self,
-        shell: &Shell,
+        mirrors: &Mirrors,
         partition: &LedPartition,
         bytes: usize,
     ) -> Result<Vec<DiskReservation>, CopyFailure> {
         let replica = &partition.progress.replica;
         let config = replica.config();
-        let claim = DiskClaim::new(&shell.image(), replica.key(), &config, bytes);
-        if let Some(reservations) = claim.reserve_at_once(shell) {
+        let claim = DiskClaim::new(&mirrors.cluster.image(), replica.key(), &config, bytes);
+        if let Some(reservations) = claim.reserve_at_once(&mirrors.cluster) {
             return Ok(reservations);
         }
 
         // Earlier answers keep their reservations until then.
         self.settle(0).await;
-        match claim.reserve(shell, Instant::now() + RESERVATION_WAIT).await {
+        match claim.reserve(&mirrors.limits, Instant::now() + RESERVATION_WAIT).await {
             Ok(reservations) => Ok(reservations),
             Err(NoDisk::FreeSpace(reason) | NoDisk::TryAgain(reason)) => {
                 Err(CopyFailure::Retry(format!("{reason}: free space, or raise it with `highwater limit set`")))
@@ -62,7 +62,7 @@ impl Appends {
     /// Submits the appends for `bytes` of fetched records. Waits only for the disk's backpressure, as a producer does.
     pub(super) async fn submit(
         &mut self,
-        shell: &Shell,
+        mirrors: &Mirrors,
         partition: &LedPartition,
         requests: Vec<MirrorRequest>,
         bytes: usize,
@@ -71,11 +71,11 @@ impl Appends {
         let mut replies = Vec::with_capacity(requests.len());
         let request_bytes = bytes / requests.len().max(1);
         for request in requests {
-            if !shell.admission.allows(&mut self.share, request_bytes) {
-                shell.admission.wait(&mut self.share, request_bytes).await;
+            if !mirrors.limits.admission().allows(&mut self.share, request_bytes) {
+                mirrors.limits.admission().wait(&mut self.share, request_bytes).await;
             }
             self.share.spend(request_bytes);
-            replies.push(partition.submit(shell, request));
+            replies.push(partition.submit(mirrors, request));
             // An answer may have many thousands of batches.
             tokio::task::coop::consume_budget().await;
         }

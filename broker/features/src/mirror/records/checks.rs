@@ -11,13 +11,13 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use highwater_protocol::message::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use highwater_protocol::message::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
 use highwater_services::base::by_topic::{ByTopic, by_topic};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::fetch::{self, Following, READ_COMMITTED};
 use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::limits::MIRROR_COMPARISONS;
+use crate::mirror::service::Mirrors;
 
 /// The timestamp with which ListOffsets asks for the latest offset.
 const LATEST: i64 = -1;
@@ -30,12 +30,12 @@ const SEARCH_MS: i32 = 20_000;
 
 /// Checks mirrored partitions against the source before copying. Returns each one ready to fetch, or with its failure.
 pub(super) async fn check(
-    shell: &Shell,
+    mirrors: &Mirrors,
     connection: &BrokerConnection,
     partitions: Vec<LedPartition>,
     from_ms: Option<i64>,
 ) -> (Vec<Following>, Vec<(LedPartition, CopyFailure)>) {
-    let positions = join_all(partitions.iter().map(|partition| position(shell, partition)).collect::<Vec<_>>()).await;
+    let positions = join_all(partitions.iter().map(|partition| position(mirrors, partition)).collect::<Vec<_>>()).await;
     let mut checks = Checks { connection, passed: Vec::new(), failed: Vec::new() };
     for (partition, position) in partitions.into_iter().zip(positions) {
         match position {
@@ -49,9 +49,9 @@ pub(super) async fn check(
     (checks.passed, checks.failed)
 }
 
-async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, CopyFailure> {
-    partition.check_disk_space(shell, 0)?;
-    let position = partition.position(shell).await?;
+async fn position(mirrors: &Mirrors, partition: &LedPartition) -> Result<Position, CopyFailure> {
+    partition.check_disk_space(mirrors, 0)?;
+    let position = partition.position(mirrors).await?;
     if position.has_ended {
         return Err(CopyFailure::Retry("the topic is being promoted".to_owned()));
     }

@@ -9,7 +9,6 @@ use highwater_core::data::mirror::Fetched;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::mirror::CopyState;
 use highwater_services::base::memory::scaled;
-use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep_until};
@@ -23,13 +22,14 @@ use crate::mirror::limits::{
     MIRROR_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_MAX_FETCH_BYTES, MIRROR_MIN_FETCH_BYTES,
     MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
 };
+use crate::mirror::service::Mirrors;
 
 /// A fetch asks for at most 1/N of its connection's memory, and 1/N of what the mirror's rate limit allows in a second.
 const FETCHES: usize = 4;
 
 /// State that all connections of a mirror to its source brokers share.
 pub(super) struct Shared {
-    shell: Arc<Shell>,
+    mirrors: Arc<Mirrors>,
     pub(super) source: Source,
     router: UnboundedSender<(LedPartition, CopyFailure)>,
     /// The time until which the bytes fetched so far use up the mirror's rate limit.
@@ -38,11 +38,11 @@ pub(super) struct Shared {
 
 impl Shared {
     pub(super) fn new(
-        shell: &Arc<Shell>,
+        mirrors: &Arc<Mirrors>,
         source: Source,
         router: UnboundedSender<(LedPartition, CopyFailure)>,
     ) -> Self {
-        Self { shell: Arc::clone(shell), source, router, paid_until: Mutex::new(Instant::now()) }
+        Self { mirrors: Arc::clone(mirrors), source, router, paid_until: Mutex::new(Instant::now()) }
     }
 
     fn return_to_router(&self, partition: LedPartition, failure: CopyFailure) {
@@ -146,8 +146,8 @@ impl<'a> SourceLink<'a> {
     }
 
     async fn admit(&mut self, partitions: Vec<LedPartition>) {
-        let Shared { shell, source, .. } = self.shared;
-        let (passed, failed) = check(shell, &self.connection, partitions, source.settings.from_ms).await;
+        let Shared { mirrors, source, .. } = self.shared;
+        let (passed, failed) = check(mirrors, &self.connection, partitions, source.settings.from_ms).await;
         for (partition, failure) in failed {
             self.shared.return_to_router(partition, failure);
         }
@@ -166,9 +166,9 @@ impl<'a> SourceLink<'a> {
         self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
         let started = Instant::now();
-        let asked_at = self.shared.shell.clock().best_guess();
+        let asked_at = self.shared.mirrors.cluster.clock().best_guess();
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
-        self.busy = answers.has_records.then(|| Arc::clone(&self.shared.shell.mirrors.links));
+        self.busy = answers.has_records.then(|| Arc::clone(&self.shared.mirrors.links));
         if answers.has_records {
             self.halvings = self.halvings.saturating_sub(1);
         } else if answers.is_throttled && max_bytes > MIRROR_MIN_FETCH_BYTES {
@@ -191,7 +191,7 @@ impl<'a> SourceLink<'a> {
     /// Returns this source connection's share of the node's memory for mirrored records.
     fn memory(&self) -> usize {
         let Some(links) = &self.busy else { return FETCHES * MIRROR_MIN_FETCH_BYTES };
-        // One reference is the shell's.
+        // One reference belongs to `Mirrors`.
         let busy_links = Arc::strong_count(links) - 1;
         scaled(MIRROR_BYTES) / busy_links
     }
@@ -229,7 +229,7 @@ impl<'a> SourceLink<'a> {
     }
 
     async fn append(&mut self, following: &mut Following, round: &mut Round) -> Result<(), CopyFailure> {
-        let shell = &self.shared.shell;
+        let mirrors = &self.shared.mirrors;
         let Following { partition, position, start, last, stalled_since, .. } = following;
         self.appends.check(partition)?;
         let (fetched, is_unchanged) = match (round.answers.take(partition)?, &*last) {
@@ -252,13 +252,13 @@ impl<'a> SourceLink<'a> {
         round.bytes += bytes;
         let mut reservations = Vec::new();
         if bytes > 0 {
-            partition.check_disk_space(shell, bytes)?;
-            reservations = self.appends.reserve(shell, partition, bytes).await?;
+            partition.check_disk_space(mirrors, bytes)?;
+            reservations = self.appends.reserve(mirrors, partition, bytes).await?;
         }
         let fetched = Fetched { log_start: log_start.max(*start), asked_at: round.asked_at, ..fetched };
         let requests = position.copy(fetched, &partition.progress.replica.config())?;
         if !requests.is_empty() {
-            self.appends.submit(shell, partition, requests, bytes, reservations).await;
+            self.appends.submit(mirrors, partition, requests, bytes, reservations).await;
         }
 
         let next_offset = position.next_offset.max(*start);

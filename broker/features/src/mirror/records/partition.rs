@@ -8,11 +8,11 @@ use highwater_node::narrow_reply;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
-use highwater_services::base::actions::Actions;
-use highwater_services::feature_state::mirrors::progress::Progress;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
+
+use crate::mirror::progress::Progress;
+use crate::mirror::service::Mirrors;
 
 /// A mirrored partition that this node leads, valid for one Raft term and one revision of the mirror.
 pub(super) struct LedPartition {
@@ -73,13 +73,12 @@ impl LedPartition {
     /// Submits a request at once. The future waits until it is committed.
     pub(super) fn submit(
         &self,
-        shell: &Shell,
+        mirrors: &Mirrors,
         request: MirrorRequest,
     ) -> impl Future<Output = Result<Reply, CopyFailure>> + use<> {
-        let mut actions = Actions::default();
-        let reply =
-            self.progress.replica.submit(data::Request::Mirror(self.term, request), shell.clock(), &mut actions);
-        actions.run(&shell.notifiers);
+        let reply = mirrors.cluster.act(|actions| {
+            self.progress.replica.submit(data::Request::Mirror(self.term, request), mirrors.cluster.clock(), actions)
+        });
         async move {
             match reply.await {
                 Ok(Reply::Rejected { message, .. }) => {
@@ -92,18 +91,21 @@ impl LedPartition {
     }
 
     /// Returns the mirror's position in the log, including all requests that were submitted before.
-    pub(super) async fn position(&self, shell: &Shell) -> Result<Position, CopyFailure> {
-        let reply = self.submit(shell, MirrorRequest::Position).await?;
+    pub(super) async fn position(&self, mirrors: &Mirrors) -> Result<Position, CopyFailure> {
+        let reply = self.submit(mirrors, MirrorRequest::Position).await?;
         let position: Box<Position> =
             narrow_reply(reply).map_err(|error| CopyFailure::Retry(format!("cannot append here: {error}")))?;
         self.progress.set_missed_offsets(position.missed_offsets);
-        self.progress.begin_with_lag(position.last_complete().map_or(0, |at| shell.clock().best_guess().0 - at.0));
+        self.progress
+            .begin_with_lag(position.last_complete().map_or(0, |at| mirrors.cluster.clock().best_guess().0 - at.0));
         Ok(*position)
     }
 
     /// Checks that this node and the others have disk space for records of this size, and counts them against it.
-    pub(super) fn check_disk_space(&self, shell: &Shell, bytes: usize) -> Result<(), CopyFailure> {
-        let Err(why) = shell.node.admit_records(self.progress.replica.key(), bytes as u64) else { return Ok(()) };
+    pub(super) fn check_disk_space(&self, mirrors: &Mirrors, bytes: usize) -> Result<(), CopyFailure> {
+        let Err(why) = mirrors.cluster.node().admit_records(self.progress.replica.key(), bytes as u64) else {
+            return Ok(());
+        };
         let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
         Err(CopyFailure::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
     }

@@ -10,7 +10,6 @@ use highwater_core::data::mirror::{MirrorRequest, Stop, StopReason};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::CopyState;
 use highwater_services::base::owned_task::OwnedTask;
-use highwater_services::shell::Shell;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -19,6 +18,7 @@ use super::link::{self, Shared};
 use super::partition::{CopyFailure, LedPartition, check_code};
 use crate::mirror::Source;
 use crate::mirror::limits::{MIRROR_BACKOFF, MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_QUIET_FAILURES};
+use crate::mirror::service::Mirrors;
 
 /// The task that assigns the partitions of one revision of a mirror to source connections. Dropping it ends the task
 /// and those connections.
@@ -40,10 +40,10 @@ pub(super) enum Step {
 }
 
 impl Router {
-    pub(super) fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> Self {
+    pub(super) fn start(mirrors: &Arc<Mirrors>, mirror: &Arc<Mirror>) -> Self {
         let (inbox, arrivals) = unbounded_channel();
         let task = Task {
-            shell: Arc::clone(shell),
+            mirrors: Arc::clone(mirrors),
             mirror: Arc::clone(mirror),
             source: None,
             waiting: Vec::new(),
@@ -60,7 +60,7 @@ impl Router {
 }
 
 struct Task {
-    shell: Arc<Shell>,
+    mirrors: Arc<Mirrors>,
     mirror: Arc<Mirror>,
     /// The state that the links to the source share. Set once the mirror's settings have passed their check.
     source: Option<Arc<Shared>>,
@@ -99,7 +99,7 @@ impl Task {
     /// up.
     async fn take_local_steps(&mut self, partitions: Vec<(LedPartition, Step)>) -> Vec<LedPartition> {
         let steps =
-            partitions.iter().map(|(partition, step)| local_step(&self.shell, &self.mirror.name, partition, step));
+            partitions.iter().map(|(partition, step)| local_step(&self.mirrors, &self.mirror.name, partition, step));
         let outcomes = join_all(steps.collect::<Vec<_>>()).await;
         let mut ready = Vec::new();
         for ((mut partition, step), outcome) in partitions.into_iter().zip(outcomes) {
@@ -160,7 +160,7 @@ impl Task {
     ) -> Result<(Arc<Shared>, Client), String> {
         let shared = match &self.source {
             Some(shared) => Arc::clone(shared),
-            None => Arc::new(Shared::new(&self.shell, Source::new(&self.shell, &self.mirror)?, back.clone())),
+            None => Arc::new(Shared::new(&self.mirrors, Source::new(&self.mirrors, &self.mirror)?, back.clone())),
         };
         self.source = Some(Arc::clone(&shared));
         let client = shared.source.client().await?;
@@ -202,11 +202,16 @@ impl Task {
 }
 
 /// Takes a step that needs no source. Returns whether the partition is to be copied.
-async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, CopyFailure> {
+async fn local_step(
+    mirrors: &Mirrors,
+    mirror: &str,
+    partition: &LedPartition,
+    step: &Step,
+) -> Result<bool, CopyFailure> {
     match step {
         Step::Route => Ok(true),
         Step::Stop(stop) => {
-            partition.submit(shell, MirrorRequest::Stop(Some(stop.clone()))).await?;
+            partition.submit(mirrors, MirrorRequest::Stop(Some(stop.clone()))).await?;
             let topic = &partition.topic;
             let reason = stop.reason().name();
             let error = &stop.message;
@@ -214,9 +219,9 @@ async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step:
             Ok(false)
         }
         Step::Begin { is_paused, forgets_failure } => {
-            match partition.position(shell).await?.stop {
+            match partition.position(mirrors).await?.stop {
                 Some(stop) if *forgets_failure && stop.reason() == StopReason::Failed => {
-                    partition.submit(shell, MirrorRequest::Stop(None)).await?;
+                    partition.submit(mirrors, MirrorRequest::Stop(None)).await?;
                 }
                 Some(stop) => {
                     partition.show(&stop.into());

@@ -9,23 +9,23 @@ use highwater_core::data::DataMachine;
 use highwater_node::Replica;
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::mirror::CopyState;
-use highwater_services::feature_state::mirrors::progress::Progress;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::partition::LedPartition;
 use super::router::{Router, Step};
 use crate::mirror::limits::MIRROR_CHECK;
+use crate::mirror::progress::Progress;
+use crate::mirror::service::Mirrors;
 
 /// Starts and stops mirroring of partitions as the metadata and the leaders change. Dropping this future stops all of
 /// it.
-pub async fn copy_records(shell: Arc<Shell>) {
+pub async fn copy_records(mirrors: Arc<Mirrors>) {
     let mut supervisor =
-        RecordSupervisor { shell: Arc::clone(&shell), routers: BTreeMap::new(), jobs: BTreeMap::new() };
+        RecordSupervisor { mirrors: Arc::clone(&mirrors), routers: BTreeMap::new(), jobs: BTreeMap::new() };
     loop {
         let started = Instant::now();
-        let image = shell.image();
+        let image = mirrors.cluster.image();
         supervisor.reconcile(&image);
         let has_work = image.mirrors.topics().any(|topic| topic.is_copied());
         drop(image);
@@ -33,13 +33,13 @@ pub async fn copy_records(shell: Arc<Shell>) {
         // With thousands of partitions, this loop still takes only a hundredth of a core.
         tokio::time::sleep((100 * started.elapsed()).clamp(MIRROR_CHECK, 10 * MIRROR_CHECK)).await;
         if !has_work {
-            shell.notifiers.mirrors.notified().await;
+            mirrors.cluster.notifiers().mirrors.notified().await;
         }
     }
 }
 
 struct RecordSupervisor {
-    shell: Arc<Shell>,
+    mirrors: Arc<Mirrors>,
     /// The routers, by the id and the revision of their mirror.
     routers: BTreeMap<(Uuid, u64), Router>,
     /// The partitions being copied, by our topic id and partition number.
@@ -73,7 +73,7 @@ impl RecordSupervisor {
             let is_paused = mirror.is_paused || topic.phase() == Phase::Paused;
             for partition in &local.partitions {
                 let key = (local.id, partition.index);
-                let Some(replica) = self.shell.node.data(local.id, partition.index) else { continue };
+                let Some(replica) = self.mirrors.cluster.node().data(local.id, partition.index) else { continue };
                 let Some(serving) = replica.serving() else { continue };
                 let conditions = Conditions { term: serving.epoch, revision: mirror.revision, is_paused };
                 let job = match ended.remove(&key) {
@@ -84,7 +84,7 @@ impl RecordSupervisor {
             }
         }
 
-        let mut table = self.shell.mirrors.progress.0.lock();
+        let mut table = self.mirrors.progress.0.lock();
         for key in ended.keys() {
             table.remove(key);
         }
@@ -105,7 +105,7 @@ impl RecordSupervisor {
         let old = old.filter(|old| old.conditions.term == term);
         let step = Step::Begin { is_paused: conditions.is_paused, forgets_failure: old.is_some() };
         let progress = old.map_or_else(|| Arc::new(Progress::new(replica)), |old| old.progress);
-        self.shell.mirrors.progress.0.lock().insert((topic.uuid(), index), Arc::clone(&progress));
+        self.mirrors.progress.0.lock().insert((topic.uuid(), index), Arc::clone(&progress));
 
         let job = Job { conditions, progress, wanted: Arc::new(()) };
         let partition = LedPartition {
@@ -120,7 +120,7 @@ impl RecordSupervisor {
             gone_since: None,
         };
         let router = self.routers.entry((mirror.uuid(), mirror.revision));
-        router.or_insert_with(|| Router::start(&self.shell, mirror)).add(partition, step);
+        router.or_insert_with(|| Router::start(&self.mirrors, mirror)).add(partition, step);
         job
     }
 }

@@ -12,10 +12,10 @@ use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, addre
 use highwater_protocol::acl::ResourceType;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::pass::{Pass, is_unsupported};
 use super::reach::Reach;
+use crate::mirror::findings::{Finding, FindingKind};
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
 
@@ -37,7 +37,7 @@ impl Pass<'_> {
             Ok(None) => return true,
             Err(Unreadable) => return false,
         };
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         if !is_safe {
             // Rights are still taken away, but none is added.
             let here: BTreeSet<Acl> = image.security.acls.iter().collect();
@@ -57,7 +57,7 @@ impl Pass<'_> {
         if !self.source.settings.copies_acls || self.mirror.is_promoted {
             return Ok(None);
         }
-        let security = &self.shell.config.security;
+        let security = &self.mirrors.config.security;
         let is_enforced = security.has_acls && !security.reports_only;
         let all = match client.admin().list_acls(&AclFilter::default()).await {
             Ok(all) => all,
@@ -114,7 +114,7 @@ impl Pass<'_> {
             mirrored.add_name(ResourceType::Topic, &topic.name);
         }
 
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let theirs: BTreeSet<&Acl> = theirs.iter().collect();
         for acl in image.security.acls.iter() {
             let is_about_others = self.source.settings.narrows_rights() && !mirrored.touches(&acl);
@@ -141,7 +141,7 @@ impl Pass<'_> {
             let Acl { permission, principal, .. } = &acl;
             let rule = described(&acl);
             // Without its only ALLOW, a resource may be open to all.
-            if *permission == Permission::Deny || self.shell.config.security.allows_without_rules {
+            if *permission == Permission::Deny || self.mirrors.config.security.allows_without_rules {
                 let message = format!("{rule} cannot be copied ({why}): replace it on the source, or {WITHOUT_ACLS}");
                 self.note(Severity::Blocking, FindingKind::Acl, principal, &message);
                 read.is_safe = false;
@@ -171,7 +171,7 @@ impl Pass<'_> {
 
     pub(super) async fn copy_quotas(&self) -> Result<(), String> {
         let Some(quotas) = self.read_quotas(&self.source.client().await?).await? else { return Ok(()) };
-        let Some(action) = Action::quotas(&self.shell.image(), self.mirror, &quotas) else { return Ok(()) };
+        let Some(action) = Action::quotas(&self.mirrors.cluster.image(), self.mirror, &quotas) else { return Ok(()) };
         self.edit(action).await?;
         Ok(())
     }
@@ -202,9 +202,9 @@ impl Pass<'_> {
             }
         };
 
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let mut quotas = Vec::new();
-        let narrows = self.source.settings.narrows_rights() && self.shell.authorizer.has_acls();
+        let narrows = self.source.settings.narrows_rights() && self.mirrors.security.authorizer().has_acls();
         let others = if narrows { self.users_of_other_topics(&image) } else { BTreeSet::new() };
         for Quota { entity, limits } in all {
             let user = entity.get("user").and_then(Option::as_ref);
@@ -247,9 +247,9 @@ impl Pass<'_> {
             }
         };
 
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let own_user = self.mirror.settings.get("source.sasl.username");
-        let severity = if self.shell.authorizer.has_acls() { Severity::Warning } else { Severity::Info };
+        let severity = if self.mirrors.security.authorizer().has_acls() { Severity::Warning } else { Severity::Info };
         for user in users.iter().filter(|user| Some(&user.name) != own_user) {
             let mut missing = Vec::new();
             for mechanism in ScramMechanism::ALL {

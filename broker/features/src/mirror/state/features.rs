@@ -10,10 +10,10 @@ use highwater_core::controller::holdings::Holding;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::groups::subscriptions;
 use super::pass::Pass;
+use crate::mirror::findings::{Finding, FindingKind};
 
 /// The first version of Fetch for records in format 2.
 const OLDEST_FETCH: i16 = 4;
@@ -93,7 +93,7 @@ impl Pass<'_> {
         // Only Highwater has this request.
         let mut limits = client.admin().list_limits(None).await.unwrap_or_default();
         limits.dedup_by(|one, other| one.prefix == other.prefix);
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         for prefix in limits.iter().map(|limit| &limit.prefix).filter(|prefix| image.limits.get(prefix).is_none()) {
             let message = format!(
                 "the limits of the prefix \"{prefix}\" are not copied: set them here with `highwater limit set`"
@@ -132,8 +132,8 @@ impl Pass<'_> {
         self.check_service(&broker.host);
         let entries = client.admin().describe_configs(&ConfigResource::Broker(broker.id), None, false).await?;
         self.check_logins(&entries);
-        let image = self.shell.image();
-        let ours = image.broker_settings(self.shell.config.node_id, self.shell.node.static_config());
+        let image = self.mirrors.cluster.image();
+        let ours = image.broker_settings(self.mirrors.config.node_id, self.mirrors.cluster.node().static_config());
         for (severity, kind, name, message) in compare_settings(&entries, &ours) {
             self.note(severity, kind, name, &message);
         }

@@ -15,10 +15,10 @@ use highwater_protocol::message::{
     ListGroupsRequest, OffsetFetchRequest,
 };
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
+use crate::mirror::findings::FindingKind;
 use crate::mirror::limits::{MIRROR_FAILED_BYTES, MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT, MIRROR_REASON_CHARACTERS};
 
 /// What follows the name of a subscription in the id of the group with its position.

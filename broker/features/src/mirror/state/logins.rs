@@ -5,9 +5,9 @@ use highwater_core::config::declared::security::{
     ALLOW_EVERYONE_IF_NO_ACL_FOUND, SASL_ENABLED_MECHANISMS, SSL_PRINCIPAL_MAPPING_RULES,
 };
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::pass::Pass;
+use crate::mirror::findings::FindingKind;
 
 /// The ends of the host names of managed services, and what their clients may rely on that no request shows.
 const SERVICES: [(&str, &str); 3] = [
@@ -37,11 +37,11 @@ impl Pass<'_> {
 
     /// Takes the settings of a broker of the source.
     pub(super) fn check_logins(&self, settings: &[ConfigEntry]) {
-        let logins = self.shell.config.listeners.iter().filter_map(|listener| listener.login.as_ref());
-        let security = &self.shell.config.security;
+        let logins = self.mirrors.config.listeners.iter().filter_map(|listener| listener.login.as_ref());
+        let security = &self.mirrors.config.security;
         let here = Here {
             mechanisms: logins.flat_map(|login| &login.mechanisms).map(|mechanism| mechanism.name()).collect(),
-            mapping_rules: self.shell.node.setting(SSL_PRINCIPAL_MAPPING_RULES),
+            mapping_rules: self.mirrors.cluster.node().setting(SSL_PRINCIPAL_MAPPING_RULES),
             needs_acls: security.has_acls && !security.allows_without_rules,
         };
         for setting in settings.iter().filter(|setting| !setting.is_default) {

@@ -5,9 +5,9 @@ use highwater_client::{Client, Kind};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::Action;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 
 use super::pass::{Pass, is_unsupported};
+use crate::mirror::findings::{Finding, FindingKind};
 
 const WITHOUT_GROUPS: &str = "leave out --user-groups";
 
@@ -18,7 +18,7 @@ impl Pass<'_> {
             return true;
         }
         let Some(groups) = self.read_members(client).await else { return false };
-        let Some(action) = Action::members(&self.shell.image(), self.mirror, &groups) else { return true };
+        let Some(action) = Action::members(&self.mirrors.cluster.image(), self.mirror, &groups) else { return true };
         self.edit(action).await.inspect_err(|why| self.fail(why)).is_ok()
     }
 
@@ -37,7 +37,7 @@ impl Pass<'_> {
         }
 
         let Some(groups) = self.read_members(client).await else { return };
-        for (group, mut members) in self.shell.image().security.user_groups.iter() {
+        for (group, mut members) in self.mirrors.cluster.image().security.user_groups.iter() {
             let Some(theirs) = groups.get(group) else { continue };
             if let Some(member) = members.find(|member| !theirs.contains(*member)) {
                 let message = format!(

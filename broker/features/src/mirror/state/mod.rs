@@ -23,7 +23,6 @@ mod topics;
 use std::sync::Arc;
 
 use highwater_core::controller::mirrors::Mirror;
-use highwater_services::shell::Shell;
 
 pub use self::groups::position_group;
 use self::pass::Pass;
@@ -31,35 +30,36 @@ pub use self::report::{Report, dry_run};
 pub use self::schemas::fetch_from_source;
 pub use self::supervisor::run;
 use super::source::Source;
+use crate::mirror::service::Mirrors;
 
 /// Copies ACLs, and new topics and partitions, once. Fails unless what `topics` need of them is here afterwards.
 pub async fn copy_topics(
-    shell: &Arc<Shell>,
+    mirrors: &Arc<Mirrors>,
     mirror: &Mirror,
     source: &Source,
     topics: &[String],
 ) -> Result<(), String> {
-    let pass = Pass::new(shell, mirror, source);
+    let pass = Pass::new(mirrors, mirror, source);
     pass.copy_topics().await?;
     pass.check_complete(topics)
 }
 
 /// Copies the schemas once. Fails unless all are here afterwards.
-pub(crate) async fn copy_schemas(shell: Arc<Shell>, mirror: Mirror) -> Result<(), String> {
-    let source = Source::new(&shell, &mirror)?;
-    let pass = Pass::new(&shell, &mirror, &source);
-    pass.copy_schemas(&shell.mirrors.compared(&shell.image(), &mirror)).await?;
+pub(crate) async fn copy_schemas(mirrors: Arc<Mirrors>, mirror: Mirror) -> Result<(), String> {
+    let source = Source::new(&mirrors, &mirror)?;
+    let pass = Pass::new(&mirrors, &mirror, &source);
+    pass.copy_schemas(&mirrors.compared(&mirrors.cluster.image(), &mirror)).await?;
     pass.check_complete(&[])
 }
 
 /// Copies everything else once. Fails unless all that a promotion of `topics` needs is here afterwards.
 pub(crate) async fn copy_now(
-    shell: &Arc<Shell>,
+    mirrors: &Arc<Mirrors>,
     mirror: &Mirror,
     source: &Source,
     topics: &[String],
 ) -> Result<(), String> {
-    let pass = Pass::new(shell, mirror, source);
+    let pass = Pass::new(mirrors, mirror, source);
     pass.copy_topics().await?;
     pass.copy_settings().await?;
     pass.copy_quotas().await?;

@@ -11,12 +11,12 @@ use highwater_protocol::acl::{Acl, Operation, Permission, ResourceType};
 use highwater_protocol::capacity::MAX_ACLS;
 use highwater_protocol::mirror::Severity;
 use highwater_protocol::user_group::GROUP;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::access::{Unreadable, described};
 use super::groups::POSITION_SUFFIX;
 use super::pass::{Pass, concurrently, is_unsupported};
 use super::reach::{Reach, prefix_of};
+use crate::mirror::findings::FindingKind;
 
 impl Pass<'_> {
     /// `listed` has the source's topics that are copied, or are about to be.
@@ -61,7 +61,7 @@ impl Pass<'_> {
     }
 
     async fn reach(&self, client: &Client, listed: &[Topic], all: &[Acl]) -> Reach {
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let settings = &self.source.settings;
         let foreign = self.foreign_resources(&image, all);
         let free = || all.iter().filter(|acl| !foreign.touches(acl));

@@ -9,8 +9,6 @@ use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_node::GroupsRequest;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -18,7 +16,9 @@ use super::groups::{SourceGroup, SourceOffset};
 use super::pass::{Pass, concurrently};
 use super::topics::is_same_topic;
 use crate::backup::groups::{ask, batches, gather};
+use crate::mirror::findings::{Finding, FindingKind};
 use crate::mirror::limits::MIRROR_STATE_INTERVAL;
+use crate::mirror::service::Mirrors;
 
 /// The log starts and high watermarks of this cluster's partitions, by topic id. Asking for them wakes a partition that hibernates,
 /// so they are used for a while, unless a group has passed them.
@@ -38,14 +38,14 @@ impl Pass<'_> {
             return Ok(());
         }
 
-        if let Err(why) = local.update(self.shell, &groups).await {
+        if let Err(why) = local.update(self.mirrors, &groups).await {
             self.fail(why);
         }
         // A high watermark counts only copies if its topic is not promoted in an image that is newer than it.
-        if !crate::registry::catch_up(self.shell).await {
+        if !crate::registry::catch_up(&self.mirrors.cluster).await {
             return Err("the controller does not answer".to_owned());
         }
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         for group in &mut groups {
             group.offsets.retain_mut(|saved| {
                 let Some(offset) = local.copied_offset(&image, saved) else { return false };
@@ -56,7 +56,7 @@ impl Pass<'_> {
             });
         }
 
-        let batches = batches(self.shell, groups).await.map_err(|rejection| rejection.message)?;
+        let batches = batches(&self.mirrors.cluster, groups).await.map_err(|rejection| rejection.message)?;
         let requests = batches.into_iter().map(|(partition, copied)| self.store(partition, copied)).collect();
         concurrently(requests).await;
         Ok(())
@@ -65,13 +65,14 @@ impl Pass<'_> {
     /// Notes the groups with offsets that the source lacks. Those stay, because a source also hides groups and lets them expire.
     pub(super) async fn check_deleted_offsets(&self, client: &Client) -> Result<(), String> {
         // These are read first, so that an offset that is copied in between does not seem deleted.
-        let image = self.shell.image();
-        let own: Vec<SavedGroup> = gather(self.shell, &image, &[]).await.into_iter().flatten().flatten().collect();
+        let image = self.mirrors.cluster.image();
+        let own: Vec<SavedGroup> =
+            gather(&self.mirrors.cluster, &image, &[]).await.into_iter().flatten().flatten().collect();
         if own.is_empty() {
             return Ok(());
         }
         // The pass that copies offsets has the findings of this reading.
-        let reading = Pass::new(self.shell, self.mirror, self.source);
+        let reading = Pass::new(self.mirrors, self.mirror, self.source);
         let theirs = reading.read_groups(client).await?;
         if let Some(why) = reading.take_failure() {
             return Err(why);
@@ -102,7 +103,7 @@ impl Pass<'_> {
 
     /// Keeps the offsets in topics that this mirror has copied, and gives them the ids of the copies.
     async fn in_local_topics(&self, client: &Client, groups: Vec<SourceGroup>) -> Result<Vec<SavedGroup>, String> {
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let used: BTreeSet<&str> =
             groups.iter().flat_map(|group| &group.offsets).map(|offset| offset.topic.as_str()).collect();
         let own = image.mirrors.topics_of(&self.mirror.name).map(|own| own.name.as_str());
@@ -131,7 +132,7 @@ impl Pass<'_> {
 
     async fn store(&self, partition: i32, copied: Vec<SavedGroup>) {
         let request = GroupsRequest { partition, copied, ..GroupsRequest::default() };
-        let Some(response) = ask(self.shell, request).await else {
+        let Some(response) = ask(&self.mirrors.cluster, request).await else {
             return self.fail(format_args!("the leader of __consumer_offsets-{partition} does not answer"));
         };
         for id in &response.moved {
@@ -162,7 +163,7 @@ impl LocalRanges {
     }
 
     /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
-    async fn update(&mut self, shell: &Shell, groups: &[SavedGroup]) -> Result<(), String> {
+    async fn update(&mut self, mirrors: &Mirrors, groups: &[SavedGroup]) -> Result<(), String> {
         if self.since.is_none_or(|since| since.elapsed() >= MIRROR_STATE_INTERVAL) {
             self.ranges = HashMap::new();
             self.since = Some(Instant::now());
@@ -182,7 +183,7 @@ impl LocalRanges {
 
         let admin = match &self.client {
             Some(client) => client.admin(),
-            None => self.client.insert(shell.own_client().await?).admin(),
+            None => self.client.insert(mirrors.cluster.own_client().await?).admin(),
         };
         let mut lookups = Vec::new();
         for &((_, partition), topic) in &unknown {

@@ -9,17 +9,17 @@ use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::{Action, Mirror};
 use highwater_protocol::message::CreateTopicsResponse;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::limits::MIRROR_STATE_REQUESTS;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind, Findings, concerns_topics};
-use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 
+use crate::mirror::findings::{Finding, FindingKind, Findings, concerns_topics};
+use crate::mirror::limits::MIRROR_STATE_REQUESTS;
+use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 
 /// One pass that copies state from a mirror's source. The other files of this folder add its methods. A method that
 /// returns an error has ended the pass.
 pub(super) struct Pass<'a> {
-    pub(super) shell: &'a Arc<Shell>,
+    pub(super) mirrors: &'a Arc<Mirrors>,
     pub(super) mirror: &'a Mirror,
     pub(super) source: &'a Source,
     findings: Mutex<Findings>,
@@ -28,8 +28,8 @@ pub(super) struct Pass<'a> {
 }
 
 impl<'a> Pass<'a> {
-    pub(super) fn new(shell: &'a Arc<Shell>, mirror: &'a Mirror, source: &'a Source) -> Self {
-        Self { shell, mirror, source, findings: Mutex::default(), failure: Mutex::default() }
+    pub(super) fn new(mirrors: &'a Arc<Mirrors>, mirror: &'a Mirror, source: &'a Source) -> Self {
+        Self { mirrors, mirror, source, findings: Mutex::default(), failure: Mutex::default() }
     }
 
     pub(super) fn note(&self, severity: Severity, kind: FindingKind, name: &str, message: &str) {
@@ -73,7 +73,7 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) async fn edit(&self, action: Action) -> Result<Option<CreateTopicsResponse>, String> {
-        crate::mirror::edit(self.shell, self.mirror, action).await.map_err(|rejection| rejection.message)
+        crate::mirror::edit(self.mirrors, self.mirror, action).await.map_err(|rejection| rejection.message)
     }
 }
 

@@ -13,13 +13,13 @@ use highwater_protocol::limit::Amount;
 use highwater_protocol::message::MetadataRequest;
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
 use highwater_services::prefix_limits;
-use highwater_services::shell::Shell;
 
 use super::pass::Pass;
 use super::sizes;
 use super::topics::LEAVE_OUT;
+use crate::mirror::findings::{Finding, FindingKind};
+use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 
 /// What a mirror would copy. A count is missing if it is unknown, or if the mirror does not copy such things.
@@ -43,8 +43,8 @@ struct PrefixNeed {
 }
 
 /// Fails only if the source's topics cannot be listed.
-pub async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
-    let pass = Pass::new(shell, mirror, source);
+pub async fn dry_run(mirrors: &Arc<Mirrors>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
+    let pass = Pass::new(mirrors, mirror, source);
     let client = source.client().await?;
     let topics = pass.list_topics(&client).await?;
     let mut report = Report::default();
@@ -63,7 +63,7 @@ pub async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Re
     pass.optional("users, subscriptions or mirrors", pass.check_left_out(&client).await);
     pass.optional("the settings of brokers", pass.check_broker(&client).await.map_err(|error| error.to_string()));
     report.topics = pass.measure(&client, &topics).await;
-    report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(shell).await);
+    report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(mirrors).await);
 
     pass.check_space(&report);
     pass.check_counts(&report, &topics);
@@ -127,7 +127,8 @@ impl Pass<'_> {
     /// A former active site may still have its subscriptions.
     fn check_subscriptions(&self, topics: &[Topic]) {
         let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
-        for subscription in self.shell.image().subscriptions().filter(|subscription| !subscription.is_paused) {
+        for subscription in self.mirrors.cluster.image().subscriptions().filter(|subscription| !subscription.is_paused)
+        {
             if let Some(topic) = subscription.topics.iter().find(|topic| names.contains(topic)) {
                 let message = format!(
                     "subscription {} would push all copied records of {topic}: pause or delete it here",
@@ -140,12 +141,12 @@ impl Pass<'_> {
 
     /// Compares with the limits of this cluster.
     fn check_counts(&self, report: &Report, topics: &[Topic]) {
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         let nodes = image.brokers.len();
         let new_partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
         let partitions_here = image.topics().flat_map(|topic| &topic.partitions);
         let replicas_here: usize = partitions_here.map(|partition| partition.nodes().count()).sum();
-        let replicas = new_partitions * sizes::replicas(self.shell).min(nodes) + replicas_here;
+        let replicas = new_partitions * sizes::replicas(self.mirrors).min(nodes) + replicas_here;
 
         for (what, count, limit, advice) in [
             ("replicas", replicas, MAX_REPLICAS_PER_BROKER * nodes, "add nodes, or use fewer --topics"),
@@ -161,8 +162,8 @@ impl Pass<'_> {
 
     /// The mirror would copy what fits, and wait with the rest.
     async fn check_prefixes(&self, topics: &[PlannedTopic]) {
-        let image = self.shell.image();
-        let replicas = sizes::replicas(self.shell).min(image.brokers.len()) as u64;
+        let image = self.mirrors.cluster.image();
+        let replicas = sizes::replicas(self.mirrors).min(image.brokers.len()) as u64;
         let mut needs: BTreeMap<&str, PrefixNeed> = BTreeMap::new();
         for topic in topics.iter().filter(|topic| image.topic(&topic.name).is_none()) {
             let bytes = u64::try_from(topic.bytes).unwrap_or(0).saturating_mul(replicas);
@@ -192,7 +193,7 @@ impl Pass<'_> {
             }
         }
 
-        for (limit, used) in disks.iter().zip(prefix_limits::measure(self.shell, &disks).await) {
+        for (limit, used) in disks.iter().zip(prefix_limits::measure(&self.mirrors.cluster, &disks).await) {
             let bytes = used.stored_bytes.saturating_add(needs[limit.prefix.as_str()].bytes);
             if bytes > limit.bytes {
                 let size = |bytes: u64| human_size(i64::try_from(bytes).unwrap_or(i64::MAX));
@@ -210,7 +211,7 @@ impl Pass<'_> {
 
     fn check_space(&self, report: &Report) {
         let is_tiered = self.source.settings.is_tiered;
-        if is_tiered && self.shell.buckets.current().is_none() {
+        if is_tiered && self.mirrors.buckets.current().is_none() {
             let message = "--tier needs a bucket, and this cluster has none that works: start all nodes with --bucket";
             self.note(Severity::Blocking, FindingKind::Space, "", message);
         }

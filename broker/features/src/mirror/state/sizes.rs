@@ -7,9 +7,9 @@ use highwater_client::{Client, Error, StartFrom, Topic};
 use highwater_core::config::declared::broker::{DEFAULT_REPLICATION_FACTOR, LOG_FREE_SPACE_FLOOR_BYTES};
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use highwater_services::shell::Shell;
 
 use super::pass::Pass;
+use crate::mirror::service::Mirrors;
 
 /// Asks ListOffsets for the first offset that is not only in tiered storage.
 const EARLIEST_LOCAL: i64 = -4;
@@ -157,10 +157,10 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
 }
 
 /// Returns the free space of all nodes, divided by the replicas that a new topic gets.
-pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
-    let image = shell.image();
-    let admin = shell.own_client().await?.admin();
-    let floor = shell.node.setting(LOG_FREE_SPACE_FLOOR_BYTES);
+pub(super) async fn free_bytes(mirrors: &Mirrors) -> Result<i64, String> {
+    let image = mirrors.cluster.image();
+    let admin = mirrors.cluster.own_client().await?.admin();
+    let floor = mirrors.cluster.node().setting(LOG_FREE_SPACE_FLOOR_BYTES);
     let mut free = 0_i64;
     let mut nodes = 0;
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
@@ -170,14 +170,15 @@ pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
         }
         nodes += 1;
     }
-    Ok(free / replicas(shell).min(nodes).max(1) as i64)
+    Ok(free / replicas(mirrors).min(nodes).max(1) as i64)
 }
 
 /// Returns the replicas of a new topic, if there are enough nodes.
-pub(super) fn replicas(shell: &Shell) -> usize {
+pub(super) fn replicas(mirrors: &Mirrors) -> usize {
     const DEFAULT_REPLICAS: usize = 3;
-    shell
-        .node
+    mirrors
+        .cluster
+        .node()
         .setting_if_set(DEFAULT_REPLICATION_FACTOR)
         .map_or(DEFAULT_REPLICAS, |count| count.unsigned_abs() as usize)
 }

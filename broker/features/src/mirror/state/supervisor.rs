@@ -10,9 +10,6 @@ use highwater_core::controller::mirrors::Mirror;
 use highwater_core::controller::restore::Step;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::MirrorPart;
-use highwater_services::feature_state::mirrors::findings::{Finding, FindingKind};
-use highwater_services::shell::Shell;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -20,10 +17,13 @@ use uuid::Uuid;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
 use crate::backup::make_step;
+use crate::mirror::findings::{Finding, FindingKind};
 use crate::mirror::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
 };
+use crate::mirror::service::MirrorPart;
+use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 
 /// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
@@ -38,12 +38,12 @@ struct MirrorTasks {
 }
 
 /// Starts the tasks of a mirror, and starts them again whenever it changes. All of them end when this future is dropped.
-pub async fn run(shell: Arc<Shell>) {
+pub async fn run(mirrors: Arc<Mirrors>) {
     let mut running: BTreeMap<Uuid, MirrorTasks> = BTreeMap::new();
     loop {
         sleep(MIRROR_STATE_CHECK).await;
-        let image = shell.image();
-        let leads = shell.node.controller().serving().is_some();
+        let image = mirrors.cluster.image();
+        let leads = mirrors.cluster.node().controller().serving().is_some();
 
         let outdated: Vec<_> = running
             .extract_if(.., |_, started| !leads || image.mirrors.get(&started.mirror.name) != Some(&started.mirror))
@@ -55,13 +55,13 @@ pub async fn run(shell: Arc<Shell>) {
             let new = image.mirrors.get(&old.name).filter(|new| new.uuid() == id);
             let is_promoted = new.is_some_and(|new| new.is_promoted);
             if is_promoted && !old.is_promoted {
-                keep_findings(&shell, &old).await;
+                keep_findings(&mirrors, &old).await;
             }
 
             // A pause cures nothing, and a paused mirror has no pass that would find it again.
             let is_paused = new.is_some_and(|new| new.is_paused);
             if !(leads && is_paused) {
-                shell.mirrors.findings.lock().remove(&id);
+                mirrors.findings.lock().remove(&id);
             }
         }
 
@@ -71,15 +71,15 @@ pub async fn run(shell: Arc<Shell>) {
         for mirror in image.mirrors.iter() {
             running
                 .entry(mirror.uuid())
-                .or_insert_with(|| MirrorTasks { mirror: Arc::clone(mirror), tasks: start(&shell, mirror) });
+                .or_insert_with(|| MirrorTasks { mirror: Arc::clone(mirror), tasks: start(&mirrors, mirror) });
         }
     }
 }
 
 /// Hands the findings that clients will notice to the controller, because no pass looks for them after the promotion.
-async fn keep_findings(shell: &Arc<Shell>, mirror: &Mirror) {
+async fn keep_findings(mirrors: &Arc<Mirrors>, mirror: &Mirror) {
     let mut kept = Vec::new();
-    for finding in shell.mirrors.findings_of(mirror.uuid()) {
+    for finding in mirrors.findings_of(mirror.uuid()) {
         let is_noticed = finding.severity >= Severity::Warning && !ABOUT_COPYING.contains(&finding.kind);
         if is_noticed || finding.left_out.is_some() {
             let message = format!("mirror {} was promoted with this finding: {}", mirror.name, finding.message);
@@ -87,32 +87,32 @@ async fn keep_findings(shell: &Arc<Shell>, mirror: &Mirror) {
         }
     }
     if !kept.is_empty()
-        && let Err(Rejection { message: reason, .. }) = make_step(shell, Step::keep_findings(kept)).await
+        && let Err(Rejection { message: reason, .. }) = make_step(&mirrors.backups, Step::keep_findings(kept)).await
     {
         tracing::warn!(mirror = mirror.name, reason, "failed to keep the findings of a promoted mirror");
     }
 }
 
-fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
+fn start(mirrors: &Arc<Mirrors>, mirror: &Arc<Mirror>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
-    match Source::new(shell, mirror).map(Arc::new) {
+    match Source::new(mirrors, mirror).map(Arc::new) {
         Ok(source) => {
             for &part in copied_parts(mirror) {
-                tasks.spawn(repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), part));
+                tasks.spawn(repeat(Arc::clone(mirrors), Arc::clone(mirror), Arc::clone(&source), part));
             }
         }
-        Err(why) => publish(shell, mirror, MirrorPart::Topics, vec![failure(MirrorPart::Topics, &why)]),
+        Err(why) => publish(mirrors, mirror, MirrorPart::Topics, vec![failure(MirrorPart::Topics, &why)]),
     }
     tasks
 }
 
-async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: MirrorPart) {
+async fn repeat(mirrors: Arc<Mirrors>, mirror: Arc<Mirror>, source: Arc<Source>, part: MirrorPart) {
     let mut ranges = LocalRanges::default();
-    let compared = shell.mirrors.compared(&shell.image(), &mirror);
+    let compared = mirrors.compared(&mirrors.cluster.image(), &mirror);
     let mut of_whole_pass = Vec::new();
     let mut failing_since: Option<Instant> = None;
     loop {
-        let pass = Pass::new(&shell, &mirror, &source);
+        let pass = Pass::new(&mirrors, &mirror, &source);
         let began = Instant::now();
         let result = match part {
             MirrorPart::Topics => pass.copy_topics().await,
@@ -122,7 +122,7 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
             MirrorPart::Offsets => pass.copy_offsets(&mut ranges).await,
         };
 
-        let mut interval = interval_of(part, &shell.image(), &mirror);
+        let mut interval = interval_of(part, &mirrors.cluster.image(), &mirror);
         if let Some(why) = result.err().or(pass.take_failure()) {
             let failing_for = failing_since.get_or_insert(began).elapsed();
             if failing_for < MIRROR_STATE_INTERVAL {
@@ -131,12 +131,12 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
             } else {
                 // Keep the earlier findings: the operator needs them for a forced promotion.
                 let findings = [vec![failure(part, &why)], pass.findings(), of_whole_pass.clone()];
-                publish(&shell, &mirror, part, findings.concat());
+                publish(&mirrors, &mirror, part, findings.concat());
             }
         } else {
             failing_since = None;
             of_whole_pass = pass.findings();
-            publish(&shell, &mirror, part, of_whole_pass.clone());
+            publish(&mirrors, &mirror, part, of_whole_pass.clone());
         }
 
         sleep((began.elapsed() * 2).clamp(interval, interval * LONGEST_PAUSE)).await;
@@ -148,8 +148,8 @@ fn failure(part: MirrorPart, why: &str) -> Finding {
     Finding::new(Severity::Warning, FindingKind::Source, "", &message)
 }
 
-fn publish(shell: &Shell, mirror: &Mirror, part: MirrorPart, findings: Vec<Finding>) {
-    shell.mirrors.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
+fn publish(mirrors: &Mirrors, mirror: &Mirror, part: MirrorPart, findings: Vec<Finding>) {
+    mirrors.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
 }
 
 fn name_of(part: MirrorPart) -> &'static str {

@@ -9,10 +9,10 @@ use highwater_core::config::schema::SchemaRules;
 use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::pass::Pass;
 use super::settings::{Chosen, LeftOut, as_settings, choose};
+use crate::mirror::findings::FindingKind;
 use crate::mirror::limits::MIRROR_DESCRIBED_TOPICS;
 
 pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
@@ -25,7 +25,7 @@ impl Pass<'_> {
         let mut listed = self.list_topics(&client).await?;
         // The ACLs are read after the topics and stored before them, so no topic is ever here without those that it began with.
         let may_create = self.copy_members(&client).await && self.copy_acls(&client, &listed).await;
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         listed.retain(|theirs| match image.topic(&theirs.name) {
             Some(ours) => ours.partitions.len() < theirs.partitions.len(),
             None => may_create,
@@ -37,18 +37,18 @@ impl Pass<'_> {
     pub(super) async fn copy_settings(&self) -> Result<(), String> {
         let client = self.source.client().await?;
         let mut listed = self.list_topics(&client).await?;
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         listed.retain(|topic| self.own_topic(&image, &topic.name).is_some());
         self.put_topics(&client, &listed).await
     }
 
     async fn put_topics(&self, client: &Client, listed: &[Topic]) -> Result<(), String> {
         let mut topics = self.plan_topics(client, listed).await?;
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         topics.retain(|topic| !topic.is_copied(&image, self.mirror));
         for topics in topics.chunks(TOPICS_PER_EDIT) {
             let reply = self.edit(Action::Topics(SourceTopics { topics: topics.to_vec() })).await?;
-            self.shell.notifiers.reconciler.notify();
+            self.mirrors.cluster.notifiers().reconciler.notify();
             let Some(response) = reply else { continue };
             for result in response.topics.iter().filter(|result| result.error_code != 0) {
                 let why = result.error_message.as_deref().unwrap_or_default();
@@ -65,7 +65,7 @@ impl Pass<'_> {
     /// Returns the source's topics that the mirror has to create or to keep up, sorted.
     pub(super) async fn list_topics(&self, client: &Client) -> Result<Vec<Topic>, String> {
         let (metadata, errors) = embedded::metadata(client, None).await.map_err(|error| error.to_string())?;
-        let image = self.shell.image();
+        let image = self.mirrors.cluster.image();
         for (name, code) in errors.iter().filter(|(name, _)| self.copies_topic(&image, name)) {
             self.fail(format_args!("the source answers {code} for topic {name}"));
         }
@@ -116,8 +116,8 @@ impl Pass<'_> {
 
     /// Reads the settings of topics. One whose settings are unknown is left out: our defaults might delete its records.
     pub(super) async fn plan_topics(&self, client: &Client, listed: &[Topic]) -> Result<Vec<SourceTopic>, String> {
-        let node = &self.shell.node;
-        let image = self.shell.image();
+        let node = self.mirrors.cluster.node();
+        let image = self.mirrors.cluster.image();
         let defaults = image.broker_settings(node.identity().node_id, node.static_config());
         let mut planned = Vec::new();
         let mut left_out = LeftOut::default();

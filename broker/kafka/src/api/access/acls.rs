@@ -5,6 +5,7 @@ use std::sync::Arc;
 use highwater_core::controller::requests;
 use highwater_core::controller::security::acls::parse_filter;
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_node::ReplicaError;
 use highwater_protocol::acl::Permission;
 use highwater_protocol::acl::{Acl, Operation};
@@ -20,7 +21,6 @@ use highwater_protocol::records::memory::{self, ReservedMemory};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::{Resource, acl_resource};
-use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change};
 use crate::api::request::errors::{reserve_list, unconfirmed};
@@ -57,7 +57,7 @@ fn describe_acls(
         [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type];
     let names = [&request.resource_name_filter, &request.principal_filter, &request.host_filter];
     let filter = parse_filter(numbers, names.map(Option::as_ref))?;
-    let image = context.shell.image();
+    let image = context.server.image();
     let acls = &image.security.acls;
     let bytes = acls.find(&filter).map(|acl| listed_bytes(&acl.resource_name, &acl.principal)).sum();
     let reserved = reserve_list(bytes, "too many ACLs for one request: filter them by resource or principal")?;
@@ -90,7 +90,7 @@ pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actio
     if let Err(failure) = check(context, Operation::Alter) {
         return context.respond(&create_failed(count, failure));
     }
-    let reply = context.shell.ask_controller(requests::CreateAcls(request), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::CreateAcls(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,
@@ -110,18 +110,18 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actio
         return context.respond(&delete_failed(count, failure));
     }
 
-    let shell = Arc::clone(&context.shell);
-    let first_reply = shell.ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions);
+    let server = Arc::clone(&context.server);
+    let first_reply = server.cluster().ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions);
     // A later part must not delete what the connection's next request creates.
     context.respond_exclusively(async move {
         let response = deletion_response(count, first_reply.await);
-        delete_remaining(&shell, request, response).await
+        delete_remaining(&server, request, response).await
     })
 }
 
 /// Repeats an ACL deletion that the controller performs in parts, as long as this node can list all deleted ACLs.
 async fn delete_remaining(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: DeleteAclsRequest,
     mut response: DeleteAclsResponse,
 ) -> DeleteAclsResponse {
@@ -129,9 +129,9 @@ async fn delete_remaining(
     let mut all_bytes = part_bytes;
     // The next part may be as large as the last.
     while is_partial(&response) && part_bytes > 0 && memory::reserve(all_bytes + part_bytes).is_ok() {
-        let mut actions = Actions::default();
-        let reply = shell.ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, &mut actions);
-        actions.run(&shell.notifiers);
+        let reply = server.cluster().act(|actions| {
+            server.cluster().ask_controller(requests::DeleteAcls(request.clone()), CONTROLLER_WAIT, actions)
+        });
 
         let part = deletion_response(request.filters.len(), reply.await);
         part_bytes = deleted_bytes(&part);
@@ -170,7 +170,7 @@ fn delete_failed(count: usize, Rejection { code, message }: Rejection) -> Delete
 /// Checks that ACLs are in use, and that the client may do this with them.
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
     context.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))?;
-    if !context.shell.authorizer.has_acls() {
+    if !context.server.security().authorizer().has_acls() {
         return Err(Rejection::new(
             ErrorCode::SecurityDisabled,
             "No Authorizer is configured: set tls.dir or authorizer.class.name on each node.".to_owned(),

@@ -14,7 +14,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityReques
         principal: session.principal.clone(),
         name: session.name.clone(),
         has_all_groups: !session.token_groups.is_incomplete,
-        may_do_everything: context.shell.authorizer.allows_everything(session),
+        may_do_everything: context.server.security().authorizer().allows_everything(session),
         ..DescribeIdentityResponse::default()
     };
     if !request.with_rights {
@@ -22,7 +22,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeIdentityReques
     }
 
     context.respond_broad(move |context| {
-        let security = &context.shell.image().security;
+        let security = &context.server.image().security;
         let session = &context.session;
         response.groups = security.groups_of(&session.principal, &session.token_groups);
         response.acls =

@@ -23,7 +23,7 @@ pub(crate) fn handle(context: &RequestContext, request: ImportUsersRequest, acti
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
         return context.respond(&failed(code, missing_right(Operation::Alter)));
     }
-    let reply = context.shell.ask_controller(requests::ImportUsers(request), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::ImportUsers(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,

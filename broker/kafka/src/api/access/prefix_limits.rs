@@ -28,12 +28,12 @@ pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actio
         return context.respond(&failed(code, missing_right(Operation::Alter)));
     }
 
-    let shell = context.shell.clone();
-    let reply = shell.ask_controller(requests::AlterLimits(request), CONTROLLER_WAIT, actions);
+    let server = context.server.clone();
+    let reply = server.cluster().ask_controller(requests::AlterLimits(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Ok(())) => {
-                shell.apply_image().await;
+                server.cluster().apply_image().await;
                 AlterLimitsResponse::default()
             }
             Ok(Err(rejection)) => failed(rejection.code, rejection.message),
@@ -45,12 +45,12 @@ pub(crate) fn alter(context: &RequestContext, request: AlterLimitsRequest, actio
 }
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeLimitsRequest, _: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let visible = visible_prefixes(context, &image, request.prefix.as_deref());
     let owned_context = context.clone();
     context.respond_later(async move {
         let of_disk: Vec<_> = visible.iter().filter_map(PrefixLimits::disk).collect();
-        measure(&owned_context.shell, &of_disk).await;
+        measure(owned_context.server.cluster(), &of_disk).await;
 
         let rights = owned_context.rights(&image);
         let mut response = DescribeLimitsResponse::default();
@@ -75,7 +75,7 @@ fn visible_prefixes(context: &RequestContext, image: &Image, only: Option<&str>)
 }
 
 fn described(rights: &Rights<'_>, limits: &PrefixLimits, name: &str) -> DescribedLimit {
-    let shell = &rights.context.shell;
+    let server = &rights.context.server;
     let image = rights.image;
     let mut limit = DescribedLimit {
         prefix: limits.prefix.clone(),
@@ -85,10 +85,10 @@ fn described(rights: &Rights<'_>, limits: &PrefixLimits, name: &str) -> Describe
     };
 
     if let Some(amount) = Amount::from_name(name) {
-        limit.used = used(shell, image, limits, amount).map_or(-1, u64::cast_signed);
+        limit.used = used(server.cluster(), image, limits, amount).map_or(-1, u64::cast_signed);
     } else {
         let topics = image.topics_with_prefix(&limits.prefix);
-        let outside = topics.filter(|topic| !image.is_within(topic, limits, name, shell.node.static_config()));
+        let outside = topics.filter(|topic| !image.is_within(topic, limits, name, server.node().static_config()));
         let visible = outside.filter(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
         limit.topics_outside = visible.take(NAMED_TOPICS).map(|topic| topic.name.clone()).collect();
     }

@@ -38,7 +38,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeClientQuotasRe
 fn find_quotas(context: &RequestContext, request: &DescribeClientQuotasRequest) -> Result<Vec<EntryData>, Rejection> {
     check(context, Operation::DescribeConfigs)?;
     let filter = parse_filter(&request.components)?;
-    let image = context.shell.image();
+    let image = context.server.image();
     let found = || image.security.quotas.iter().filter(|(entity, _)| fits(&filter, request.strict, entity));
 
     let bytes = found().map(|(entity, _)| listed_bytes(entity)).sum();
@@ -145,7 +145,7 @@ pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest,
     if let Err(Rejection { code, message }) = check(context, Operation::AlterConfigs) {
         return context.respond(&alter_failed(entities, code, Some(message)));
     }
-    let reply = context.shell.ask_controller(requests::AlterQuotas(request), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::AlterQuotas(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,

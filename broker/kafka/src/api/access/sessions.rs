@@ -23,11 +23,11 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
         return context.respond(&failed(code, missing_right(Operation::Alter)));
     }
 
-    let shell = &context.shell;
+    let server = &context.server;
     // A session that has expired only by a disputed clock may be valid again later.
-    let now = shell.clock().earliest();
+    let now = server.clock().earliest();
     let mut users = Vec::new();
-    let mut own_logins = shell.own_logins.lock();
+    let mut own_logins = server.security().own_logins().lock();
     for login in logins_of(&own_logins, &request.user, now) {
         own_logins.remove(&login.id);
         users.push(login.user);
@@ -35,8 +35,8 @@ pub(crate) fn end(context: &RequestContext, request: EndSessionsRequest, actions
     drop(own_logins);
 
     let mut replies = Vec::new();
-    for login in logins_of(&shell.image().logins, &request.user, now) {
-        replies.push(shell.ask_controller(requests::EndLogin(login.id), CONTROLLER_WAIT, actions));
+    for login in logins_of(&server.image().logins, &request.user, now) {
+        replies.push(server.cluster().ask_controller(requests::EndLogin(login.id), CONTROLLER_WAIT, actions));
         users.push(login.user);
     }
     context.respond_later(async move {

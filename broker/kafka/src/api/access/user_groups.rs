@@ -22,7 +22,7 @@ pub(crate) fn alter(context: &RequestContext, request: AlterUserGroupsRequest, a
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Alter))));
     }
 
-    let reply = context.shell.ask_controller(requests::AlterUserGroups(request), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::AlterUserGroups(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(Ok(())) => AlterUserGroupsResponse::default(),
@@ -45,7 +45,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeUserGroupsRequ
 
     let own_context = context.clone();
     context.respond_later(async move {
-        let image = own_context.shell.image();
+        let image = own_context.server.image();
         let is_asked_for = |name: &String| request.group.as_ref().is_none_or(|group| group == name);
         let groups = || image.security.user_groups.iter().filter(|(name, _)| is_asked_for(name));
         let bytes = groups().map(|(name, members)| name.len() + members.map(String::len).sum::<usize>()).sum();

@@ -56,7 +56,7 @@ fn describe_users(
     const COPIES: usize = 3;
 
     check(context, Operation::Describe)?;
-    let image = context.shell.image();
+    let image = context.server.image();
     let mut times_named: BTreeMap<&str, usize> = BTreeMap::new();
     match request.users.as_ref().filter(|users| !users.is_empty()) {
         Some(users) => users.iter().for_each(|user| *times_named.entry(&user.name).or_default() += 1),
@@ -108,7 +108,7 @@ pub(crate) fn alter(
     if let Err(failure) = check(context, Operation::Alter) {
         return context.respond(&alter_failed(users, failure));
     }
-    let reply = context.shell.ask_controller(requests::AlterCredentials(edits), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::AlterCredentials(edits), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,

@@ -1,30 +1,29 @@
 //! The warnings about what all clients of a node share. Each begins before anybody is rejected.
 
 use highwater_core::memory::{MemoryPressure, MemoryUse, StateKind};
+use highwater_features::server::Server;
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_services::base::memory::{self, MemoryUser};
-use highwater_services::memory_users::breakdown;
-use highwater_services::shell::Shell;
 
 /// Returns the current capacity warnings, without the name of the node.
-pub(super) fn current(shell: &Shell) -> Vec<String> {
+pub(super) fn current(server: &Server) -> Vec<String> {
     let mut warnings = Vec::new();
-    warnings.extend(short_memory(shell).or_else(|| closed_connections(shell)).or_else(|| exceeded_request(shell)));
+    warnings.extend(short_memory(server).or_else(|| closed_connections(server)).or_else(|| exceeded_request(server)));
     warnings.extend(refused_job());
-    warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(shell, kind)));
-    warnings.extend(many_segments(shell));
+    warnings.extend(StateKind::ALL.into_iter().filter_map(|kind| large_state(server, kind)));
+    warnings.extend(many_segments(server));
 
-    let (connections, limit) = shell.budget.connection_use(shell.max_connections());
+    let (connections, limit) = server.limits().budget().connection_use(server.limits().max_connections());
     if is_near(connections, limit.count) {
         let advice = format!("close unused clients, or raise {}", limit.source);
         warnings.push(format!("has {connections} connections, and rejects new ones at {}: {advice}", limit.count));
     }
-    if let Some((tails, limit)) = shell.budget.pools.use_of("tails")
+    if let Some((tails, limit)) = server.limits().budget().pools.use_of("tails")
         && is_near(tails, limit)
     {
         warnings.push(format!("has {tails} tails over HTTP, and rejects new ones at {limit}: use other nodes, too"));
     }
-    let replicas = shell.node.partitions().len();
+    let replicas = server.node().partitions().len();
     if is_near(replicas, MAX_REPLICAS_PER_BROKER) {
         warnings.push(format!(
             "has {replicas} replicas, and the limit is {MAX_REPLICAS_PER_BROKER}: add a node, or delete unused topics"
@@ -35,8 +34,8 @@ pub(super) fn current(shell: &Shell) -> Vec<String> {
 
 /// Warns if the segments take nearly all the memory that they may have. It begins a little before the limit, so that
 /// the warning stays while retention frees what new segments take again.
-fn many_segments(shell: &Shell) -> Option<String> {
-    let used = shell.node.segment_use();
+fn many_segments(server: &Server) -> Option<String> {
+    let used = server.node().segment_use();
     if used.bytes < used.max_bytes - used.max_bytes / 16 {
         return None;
     }
@@ -44,7 +43,7 @@ fn many_segments(shell: &Shell) -> Option<String> {
     Some(format!(
         "has {} segments, which use {} MiB of the {} MiB of memory that they may have, so its partitions {rolls} by size only and \
          keep records longer: raise segment.ms or lower the retention of topics with many segments, or give the node more memory",
-        shell.node.store().segment_memory().segments,
+        server.node().store().segment_memory().segments,
         used.bytes >> 20,
         used.max_bytes >> 20
     ))
@@ -54,7 +53,7 @@ fn is_near(used: usize, limit: usize) -> bool {
     used > 0 && used >= limit - limit / 4
 }
 
-fn short_memory(shell: &Shell) -> Option<String> {
+fn short_memory(server: &Server) -> Option<String> {
     let own = memory::current();
     let container = memory::of_container();
     let do_others_use_more = container.used_bytes > 2 * own.used_bytes;
@@ -76,7 +75,7 @@ fn short_memory(shell: &Shell) -> Option<String> {
         "uses {} MiB of its {} MiB of memory, so {consequence}; {}",
         container.used_bytes >> 20,
         container.limit_bytes >> 20,
-        breakdown(shell).explanation()
+        server.memory_users().breakdown().explanation()
     ))
 }
 
@@ -109,15 +108,15 @@ fn shared_container(own: MemoryUse, container: MemoryUse) -> Option<String> {
     })
 }
 
-fn closed_connections(shell: &Shell) -> Option<String> {
-    shell.budget.has_closed_for_memory().then(|| {
+fn closed_connections(server: &Server) -> Option<String> {
+    server.limits().budget().has_closed_for_memory().then(|| {
         "has recently closed connections to free memory for requests and responses: give it more memory, or look for slow clients \
          in its log. If queued.max.request.bytes is set, raise it"
             .to_owned()
     })
 }
 
-fn exceeded_request(shell: &Shell) -> Option<String> {
+fn exceeded_request(server: &Server) -> Option<String> {
     let requested_bytes = memory::requested_bytes()?;
     let used_bytes = memory::current().used_bytes;
     is_near(used_bytes, requested_bytes).then(|| {
@@ -126,7 +125,7 @@ fn exceeded_request(shell: &Shell) -> Option<String> {
              resources.requests.memory",
             used_bytes >> 20,
             requested_bytes >> 20,
-            breakdown(shell).explanation()
+            server.memory_users().breakdown().explanation()
         )
     })
 }
@@ -141,8 +140,8 @@ fn refused_job() -> Option<String> {
     ))
 }
 
-fn large_state(shell: &Shell, kind: StateKind) -> Option<String> {
-    let used = shell.node.state_use(kind);
+fn large_state(server: &Server, kind: StateKind) -> Option<String> {
+    let used = server.node().state_use(kind);
     let consequence = match (kind, used.pressure) {
         (_, MemoryPressure::Enough) if !is_near(used.bytes, used.max_bytes) => return None,
         (_, MemoryPressure::Enough) | (StateKind::Transactions, MemoryPressure::Short) => "new ones may have to wait",
@@ -153,7 +152,7 @@ fn large_state(shell: &Shell, kind: StateKind) -> Option<String> {
     };
 
     // The budget of a small kind of state shrinks when something else fills the node.
-    let breakdown = breakdown(shell);
+    let breakdown = server.memory_users().breakdown();
     let remedy = match breakdown.largest() {
         MemoryUser::State(largest) if largest == kind => {
             format!(": {}, or give the node more memory", MemoryUser::State(kind).advice())

@@ -16,7 +16,7 @@ const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeClusterRequest, _: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     if request.endpoint_type == CONTROLLERS {
         let message = "this is a broker's endpoint; there are no separate endpoints for controllers";
         return context.respond(&failed(ErrorCode::MismatchedEndpointType, message));
@@ -27,7 +27,7 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeClusterRequest, 
 
     let mut response = DescribeClusterResponse {
         cluster_id: image.cluster_id.to_string(),
-        controller_id: controller(&context.shell),
+        controller_id: controller(&context.server),
         ..DescribeClusterResponse::default()
     };
     if request.include_cluster_authorized_operations {

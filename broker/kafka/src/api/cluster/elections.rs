@@ -10,6 +10,7 @@ use std::time::Duration;
 use highwater_core::controller::image::{Image, ReplicaId};
 use highwater_core::controller::operations::Mode;
 use highwater_core::controller::requests;
+use highwater_features::server::Server;
 use highwater_node::{LeaderTransfer, Node};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -19,7 +20,6 @@ use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::{ByTopic, by_topic};
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -74,20 +74,20 @@ pub(crate) fn elect(context: &RequestContext, request: ElectLeadersRequest, _: &
         return context.respond(&ElectLeadersResponse { error_code, ..ElectLeadersResponse::default() });
     }
 
-    let topics = choose_leaders(&context.shell, &request);
+    let topics = choose_leaders(&context.server, &request);
     let deadline = Instant::now() + request_timeout(request.timeout_ms).min(CONTROLLER_WAIT);
     let is_unclean = request.election_type == UNCLEAN;
     let owned_context = context.clone();
     context.respond_later(async move {
-        let shell = &owned_context.shell;
+        let server = &owned_context.server;
         let choices = topics.iter().flat_map(|(_, _, partitions)| partitions);
         let transfers = choices.filter_map(|(_, choice)| choice.clone().ok()).collect();
         if is_unclean {
-            recover(shell, transfers, deadline).await;
-            response(&shell.node, topics, NOT_RECOVERED)
+            recover(server, transfers, deadline).await;
+            response(server.node(), topics, NOT_RECOVERED)
         } else {
-            transfer_leadership(shell, transfers, deadline).await;
-            response(&shell.node, topics, PREFERRED_BEHIND)
+            transfer_leadership(server, transfers, deadline).await;
+            response(server.node(), topics, PREFERRED_BEHIND)
         }
     })
 }
@@ -129,15 +129,15 @@ fn failed(request: &ElectLeadersRequest, version: i16, code: ErrorCode, message:
 }
 
 /// Chooses leaders for the partitions that a request names, or else for all that need one.
-fn choose_leaders(shell: &Shell, request: &ElectLeadersRequest) -> ByTopic<Choice> {
-    let image = shell.image();
+fn choose_leaders(server: &Server, request: &ElectLeadersRequest) -> ByTopic<Choice> {
+    let image = server.image();
     if let Some(named) = &request.topic_partitions {
         let partitions = named.iter().flat_map(|named| named.partitions.iter().map(|index| (&named.topic, *index)));
-        return choose_each(shell, &image, partitions, request.election_type);
+        return choose_each(server, &image, partitions, request.election_type);
     }
 
     let all = image.topics().flat_map(|topic| (0..).zip(&topic.partitions).map(|(index, _)| (&topic.name, index)));
-    let mut topics = choose_each(shell, &image, all, request.election_type);
+    let mut topics = choose_each(server, &image, all, request.election_type);
     // For requests about all partitions, Kafka lists only those that changed their leader.
     for (_, _, partitions) in &mut topics {
         partitions.retain(|(_, choice)| *choice != Err(NOT_NEEDED));
@@ -147,21 +147,21 @@ fn choose_leaders(shell: &Shell, request: &ElectLeadersRequest) -> ByTopic<Choic
 }
 
 fn choose_each<'a>(
-    shell: &Shell,
+    server: &Server,
     image: &Image,
     partitions: impl Iterator<Item = (&'a String, i32)>,
     election: i8,
 ) -> ByTopic<Choice> {
     by_topic(partitions.map(|(topic, index)| {
-        let choice = choose_leader(shell, image, topic, index, election);
+        let choice = choose_leader(server, image, topic, index, election);
         (topic.clone(), Uuid::nil(), index, choice)
     }))
 }
 
-fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election: i8) -> Choice {
+fn choose_leader(server: &Server, image: &Image, topic: &str, index: i32, election: i8) -> Choice {
     let topic = image.topic(topic).ok_or(UNKNOWN)?;
     let partition = image.partition(topic.id, index).ok_or(UNKNOWN)?;
-    let leader = PartitionLeader::of(shell, topic, index);
+    let leader = PartitionLeader::of(server, topic, index);
     let first = partition.replicas.first().ok_or(UNKNOWN)?;
     if leader.error.is_none() && (election == UNCLEAN || leader.node_id == first.node_id) {
         return Err(NOT_NEEDED);
@@ -169,21 +169,21 @@ fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election
 
     let transfer_to = |raft_id| LeaderTransfer { topic_id: topic.id.as_bytes().to_vec(), partition: index, raft_id };
     if election == UNCLEAN {
-        if partition.has_majority(|node_id| shell.node.is_alive(node_id)) {
+        if partition.has_majority(|node_id| server.node().is_alive(node_id)) {
             return Err(HAS_MAJORITY);
         }
-        let replica = recoverable_replica(shell, partition).ok_or(NO_LIVE_REPLICA)?;
+        let replica = recoverable_replica(server, partition).ok_or(NO_LIVE_REPLICA)?;
         return Ok(transfer_to(replica.raft_id));
     }
 
     // The first replica is the preferred one.
-    if !shell.node.is_alive(first.node_id) {
+    if !server.node().is_alive(first.node_id) {
         return Err(PREFERRED_OFFLINE);
     }
     if image.operations.mode(first.node_id) != Mode::Active {
         return Err(PREFERRED_DRAINED);
     }
-    if shell.node.is_full(first.node_id) {
+    if server.node().is_full(first.node_id) {
         return Err(PREFERRED_FULL);
     }
     if partition.joining.contains(&first.raft_id) {
@@ -193,13 +193,13 @@ fn choose_leader(shell: &Shell, image: &Image, topic: &str, index: i32, election
 }
 
 /// Runs an unclean election: makes each chosen replica the partition's only voter, and waits until it leads.
-async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Instant) {
+async fn recover(server: &Arc<Server>, chosen: Vec<LeaderTransfer>, deadline: Instant) {
     for LeaderTransfer { topic_id, partition, raft_id } in &chosen {
         let topic_id = Uuid::from_slice(topic_id).unwrap_or_default();
         let request = requests::RecoverPartition { topic_id, partition: *partition, raft_id: *raft_id };
-        let mut actions = Actions::default();
-        let reply = shell.ask_controller(request, deadline.saturating_duration_since(Instant::now()), &mut actions);
-        actions.run(&shell.notifiers);
+        let reply = server.cluster().act(|actions| {
+            server.cluster().ask_controller(request, deadline.saturating_duration_since(Instant::now()), actions)
+        });
         match reply.await {
             Ok(Ok(())) => {}
             rejected => {
@@ -207,30 +207,28 @@ async fn recover(shell: &Arc<Shell>, chosen: Vec<LeaderTransfer>, deadline: Inst
             }
         }
     }
-    let done = shell.node.when(move |node| chosen.iter().all(|election| is_done(node, election)));
+    let done = server.node().when(move |node| chosen.iter().all(|election| is_done(node, election)));
     // Partitions whose replica does not lead by then get an error in the response.
     drop(tokio::time::timeout_at(deadline, done).await);
 }
 
 /// Asks the leaders to transfer leadership, until all have done so or the deadline has passed.
-async fn transfer_leadership(shell: &Shell, mut transfers: Vec<LeaderTransfer>, deadline: Instant) {
+async fn transfer_leadership(server: &Server, mut transfers: Vec<LeaderTransfer>, deadline: Instant) {
     loop {
-        transfers.retain(|transfer| !is_done(&shell.node, transfer));
+        transfers.retain(|transfer| !is_done(server.node(), transfer));
         if transfers.is_empty() || Instant::now() >= deadline {
             return;
         }
-        ask(shell, &transfers);
+        ask(server, &transfers);
         let waited_for = transfers.clone();
-        let done = shell.node.when(move |node| waited_for.iter().all(|transfer| is_done(node, transfer)));
+        let done = server.node().when(move |node| waited_for.iter().all(|transfer| is_done(node, transfer)));
         // Ask the remaining leaders again.
         drop(tokio::time::timeout_at(deadline.min(Instant::now() + RETRY_INTERVAL), done).await);
     }
 }
 
-fn ask(shell: &Shell, transfers: &[LeaderTransfer]) {
-    let mut actions = Actions::default();
-    shell.node.request_leader_transfers(transfers.to_vec(), &mut actions);
-    actions.run(&shell.notifiers);
+fn ask(server: &Server, transfers: &[LeaderTransfer]) {
+    server.cluster().act(|actions| server.node().request_leader_transfers(transfers.to_vec(), actions));
 }
 
 fn is_done(node: &Node, transfer: &LeaderTransfer) -> bool {

@@ -20,7 +20,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeEventsRequest,
     }
     let limit = usize::try_from(request.max_events).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
     let selection = EventSelection { since_ms: request.since_ms, after_sequence: request.after_sequence, limit };
-    let log = context.shell.events.clone();
+    let log = context.server.telemetry().events().clone();
     context.respond_exclusively(async move {
         let read = tokio::task::spawn_blocking(move || log.read(selection)).await;
         match read.unwrap_or_else(|error| Err(error.into())) {

@@ -22,7 +22,7 @@ pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, a
         return context.respond(&failed(ErrorCode::RequestTimedOut));
     }
     let within = request_timeout(request.timeout_ms);
-    let reply = context.shell.ask_controller(requests::UpdateFeatures(request), within, actions);
+    let reply = context.server.cluster().ask_controller(requests::UpdateFeatures(request), within, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,

@@ -18,19 +18,18 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLoadRequest, _
         let lags = visible_lags(context, group);
         return context.respond(&DescribeLoadResponse { lags, ..DescribeLoadResponse::default() });
     }
-    let samples =
-        context.shell.load.lock().iter().filter(|sample| sample.time_ms >= request.since_ms).cloned().collect();
+    let samples = context.server.telemetry().load_since(request.since_ms);
     context.respond(&DescribeLoadResponse { samples, ..DescribeLoadResponse::default() })
 }
 
 /// Returns a group's lag history, without deleted topics and those that the client may not describe.
 fn visible_lags(context: &RequestContext, group: &str) -> Vec<LagSample> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     if !rights.may(Operation::Describe, Resource::Group(group)) {
         return Vec::new();
     }
-    let mut lags = context.shell.lag_history.lock().of(group);
+    let mut lags = context.server.telemetry().lags_of(group);
     lags.retain(|sample| {
         let topic = image.topic_by_id(sample.topic_id);
         topic.is_some_and(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)))

@@ -30,14 +30,14 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLogDirsRequest
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         return context.respond(&DescribeLogDirsResponse { error_code: code.number(), ..Default::default() });
     }
-    if context.shell.image().topics().flat_map(|topic| &topic.partitions).nth(broad_requests::BROAD).is_none() {
+    if context.server.image().topics().flat_map(|topic| &topic.partitions).nth(broad_requests::BROAD).is_none() {
         return context.respond(&describe_log_dirs(context, &request));
     }
     context.respond_broad(move |context| describe_log_dirs(context, &request))
 }
 
 fn describe_log_dirs(context: &RequestContext, request: &DescribeLogDirsRequest) -> DescribeLogDirsResponse {
-    let node = &context.shell.node;
+    let node = context.server.node();
     let mut named: BTreeSet<(&str, i32)> = BTreeSet::new();
     for topic in request.topics.iter().flatten() {
         named.extend(topic.partitions.iter().map(|partition| (topic.topic.as_str(), *partition)));
@@ -68,8 +68,8 @@ fn describe_log_dirs(context: &RequestContext, request: &DescribeLogDirsRequest)
 
 pub(crate) fn alter(context: &RequestContext, request: AlterReplicaLogDirsRequest, _: &mut Actions) -> Answer {
     let denied = context.require(Operation::Alter, Resource::Cluster).err();
-    let image = context.shell.image();
-    let node = &context.shell.node;
+    let image = context.server.image();
+    let node = context.server.node();
     let absolute = std::path::absolute(node.data_dir()).ok();
     let mut codes = Vec::new();
     for dir in &request.dirs {

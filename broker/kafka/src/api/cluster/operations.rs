@@ -9,21 +9,18 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Operation, Plan, Removal, Usage, plan_balance, plan_removal};
 use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, timeout};
 
 use crate::api::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT};
 
 /// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this
 /// node's image is as new as theirs, unless it is far behind: so a client that asks node after node does not go back in time.
-pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32, NodeUsage> {
-    let mut actions = Actions::default();
-    let replies = shell.node.request_usage(of_all_replicas, &mut actions);
-    actions.run(&shell.notifiers);
+pub(crate) async fn usage(server: &Server, of_all_replicas: bool) -> BTreeMap<i32, NodeUsage> {
+    let replies = server.cluster().act(|actions| server.node().request_usage(of_all_replicas, actions));
 
     let waiting =
         replies.into_iter().map(|(node_id, reply)| async move { (node_id, timeout(USAGE_WAIT, reply).await) });
@@ -36,18 +33,18 @@ pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32,
 
     // Wait until this node's image is as new as theirs.
     let deadline = Instant::now() + USAGE_WAIT;
-    while answers.values().any(|answer| answer.image_index > shell.node.image_index()) && Instant::now() < deadline {
+    while answers.values().any(|answer| answer.image_index > server.node().image_index()) && Instant::now() < deadline {
         tokio::time::sleep(IMAGE_CHECK).await;
     }
     answers
 }
 
 /// Plans the removal of a node or, without one, a balance.
-pub(crate) async fn plan(shell: &Shell, leaving: Option<i32>) -> Result<Operation, Rejection> {
-    Operation::Cancel(()).check(&shell.image())?;
-    let mut usage = NodeUsage::joined(&usage(shell, true).await);
-    usage.leave_out(&shell.node.stopping_nodes(shell.clock().now));
-    plan_from(shell.image(), usage, leaving).await
+pub(crate) async fn plan(server: &Server, leaving: Option<i32>) -> Result<Operation, Rejection> {
+    Operation::Cancel(()).check(&server.image())?;
+    let mut usage = NodeUsage::joined(&usage(server, true).await);
+    usage.leave_out(&server.node().stopping_nodes(server.clock().now));
+    plan_from(server.image(), usage, leaving).await
 }
 
 async fn plan_from(image: Arc<Image>, usage: Usage, leaving: Option<i32>) -> Result<Operation, Rejection> {
@@ -63,18 +60,18 @@ async fn plan_from(image: Arc<Image>, usage: Usage, leaving: Option<i32>) -> Res
 }
 
 /// Balances the cluster whenever that is due and this node leads the controller.
-pub async fn balance_automatically(shell: Arc<Shell>) {
+pub async fn balance_automatically(server: Arc<Server>) {
     let mut waits_since = None;
     loop {
         tokio::time::sleep(AUTO_BALANCE_CHECK).await;
-        if !is_balance_due(&shell) {
+        if !is_balance_due(&server) {
             waits_since = None;
             continue;
         }
 
         // A plan leaves the partitions of an absent node where they are. During a rolling restart, that may be all of them.
         let may_wait = waits_since.is_none_or(|since: Instant| since.elapsed() < AUTO_BALANCE_WAIT);
-        let (image, usage) = match survey(&shell, may_wait).await {
+        let (image, usage) = match survey(&server, may_wait).await {
             Ok(survey) => survey,
             Err(AbsentNode(node_id)) => {
                 if waits_since.is_none() {
@@ -87,37 +84,37 @@ pub async fn balance_automatically(shell: Arc<Shell>) {
 
         if let Ok(operation) = plan_from(image, usage, None).await {
             tracing::info!(moves = operation.moves().len(), "balancing the cluster, because a node has joined");
-            let mut actions = Actions::default();
-            let reply = shell.ask_controller(requests::Operate(operation), CONTROLLER_WAIT, &mut actions);
-            actions.run(&shell.notifiers);
+            let reply = server
+                .cluster()
+                .act(|actions| server.cluster().ask_controller(requests::Operate(operation), CONTROLLER_WAIT, actions));
             // If this fails, the balance is still due.
             drop(reply.await);
         }
     }
 }
 
-fn is_balance_due(shell: &Shell) -> bool {
-    let image = shell.image();
+fn is_balance_due(server: &Server) -> bool {
+    let image = server.image();
     image.operations.wants_balance
         && image.operations.moves.is_empty()
-        && shell.node.controller().serving().is_some()
-        && shell.node.setting(CLUSTER_BALANCE) == Balance::Auto
+        && server.node().controller().serving().is_some()
+        && server.node().setting(CLUSTER_BALANCE) == Balance::Auto
         // Nodes that are added together are balanced together.
-        && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id))
+        && image.brokers.values().all(|broker| broker.is_fenced || server.node().is_stable(broker.node_id))
 }
 
 /// The id of a node that is unavailable: fenced by the controller, or not answering.
 struct AbsentNode(i32);
 
 /// Collects the cluster state for planning partition moves. With `needs_all_nodes`, fails if a node would be left out.
-async fn survey(shell: &Shell, needs_all_nodes: bool) -> Result<(Arc<Image>, Usage), AbsentNode> {
+async fn survey(server: &Server, needs_all_nodes: bool) -> Result<(Arc<Image>, Usage), AbsentNode> {
     // This saves the other nodes a list of all their replicas each second.
-    if needs_all_nodes && let Some(fenced) = shell.image().brokers.values().find(|broker| broker.is_fenced) {
+    if needs_all_nodes && let Some(fenced) = server.image().brokers.values().find(|broker| broker.is_fenced) {
         return Err(AbsentNode(fenced.node_id));
     }
 
-    let answers = usage(shell, true).await;
-    let image = shell.image();
+    let answers = usage(server, true).await;
+    let image = server.image();
     // Heartbeats do not prove that a node answers. After a restart with a new address, DNS may still give the old one.
     let absent = image.brokers.values().find(|broker| broker.is_fenced || !answers.contains_key(&broker.node_id));
     if needs_all_nodes && let Some(absent) = absent {

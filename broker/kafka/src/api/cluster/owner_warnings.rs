@@ -5,22 +5,22 @@ use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::subscriptions::{LETTER_OWNER, OwnerState};
 use highwater_core::rejection::Rejection;
 use highwater_features::mirror::settings::copies_all_acls_unasked;
+use highwater_features::server::Server;
 use highwater_services::security::Session;
-use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
 
 /// Maximum number of health warnings of one kind.
 const WARNINGS: usize = 20;
 
 /// Returns the warnings about owners. Only the controller's leader returns any, so that each shows once.
-pub(super) fn current(shell: &Shell) -> Vec<String> {
-    let image = shell.image();
-    if shell.node.controller().serving().is_none() {
+pub(super) fn current(server: &Server) -> Vec<String> {
+    let image = server.image();
+    if server.node().controller().serving().is_none() {
         return Vec::new();
     }
 
     let mut kinds = vec![subscriptions(&image)];
-    if shell.authorizer.has_acls() {
+    if server.security().authorizer().has_acls() {
         kinds.extend([dead_letters(&image), mirrors(&image)]);
     }
     kinds.iter().flat_map(|warnings| warnings.iter().take(WARNINGS)).map(|warning| escaped(warning)).collect()

@@ -22,7 +22,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeQuorumRequest,
     if !names_only_controller(&request) {
         return context.respond(&unknown(&request));
     }
-    let quorum = context.shell.node.quorum(context.shell.clock(), actions);
+    let quorum = context.server.node().quorum(context.server.clock(), actions);
     let owned_context = context.clone();
     context.respond_later(async move {
         match quorum.await {
@@ -43,7 +43,7 @@ fn names_only_controller(request: &DescribeQuorumRequest) -> bool {
 }
 
 fn described(context: &RequestContext, quorum: &Quorum) -> DescribeQuorumResponse {
-    let image = context.shell.image();
+    let image = context.server.image();
     let mut partition = PartitionData {
         leader_id: quorum.leader,
         leader_epoch: quorum.epoch,

@@ -7,6 +7,7 @@ use highwater_core::config::topic::DiskLimit;
 use highwater_core::controller::prefix_limits::PrefixLimits;
 use highwater_core::controller::{reassignment, requests};
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_partition_reassignments_response::{
@@ -19,7 +20,6 @@ use highwater_protocol::message::{
 use highwater_services::base::actions::Actions;
 use highwater_services::prefix_limits::{check_growth, measure};
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
 use crate::api::request::errors::{controller_error_code, reserve_list};
@@ -42,7 +42,7 @@ pub(crate) fn alter(
         return context.respond(&rejected(&request, ErrorCode::RequestTimedOut, None));
     }
 
-    let image = context.shell.image();
+    let image = context.server.image();
     let of_topics = request.topics.iter().flat_map(|topic| image.limits.of_topic(&topic.name));
     let limits: BTreeSet<DiskLimit> = of_topics.filter_map(PrefixLimits::disk).collect();
     if limits.is_empty() {
@@ -51,44 +51,43 @@ pub(crate) fn alter(
 
     let context = context.clone();
     Answer::Preparing(Box::pin(async move {
-        measure(&context.shell, &Vec::from_iter(limits)).await;
-        if let Err(Rejection { code, message }) = check_added_replicas(&context.shell, &request).await {
+        measure(context.server.cluster(), &Vec::from_iter(limits)).await;
+        if let Err(Rejection { code, message }) = check_added_replicas(&context.server, &request).await {
             return context.respond(&rejected(&request, code, Some(message)));
         }
-        let mut actions = Actions::default();
-        let answer = forward(&context, request, &mut actions);
-        actions.run(&context.shell.notifiers);
+        let answer = context.server.cluster().act(|actions| forward(&context, request, actions));
         answer
     }))
 }
 
 /// Checks that the replicas which a reassignment adds fit within the disk limits. Disk use must have been measured.
-async fn check_added_replicas(shell: &Shell, request: &AlterPartitionReassignmentsRequest) -> Result<(), Rejection> {
-    let image = shell.image();
+async fn check_added_replicas(server: &Server, request: &AlterPartitionReassignmentsRequest) -> Result<(), Rejection> {
+    let image = server.image();
     let mut growth = Vec::new();
     for requested in &request.topics {
         let Some(topic) = image.topic(&requested.name) else { continue };
         for partition in &requested.partitions {
             if let Some(nodes) = &partition.replicas
                 && let Some(now) = image.partition(topic.id, partition.partition_index)
-                && let Some(bytes) = shell.node.measured_bytes(topic.id, now.index)
+                && let Some(bytes) = server.node().measured_bytes(topic.id, now.index)
             {
                 let added = nodes.len().saturating_sub(now.replicas.len());
                 growth.push((topic.name.as_str(), bytes * added as u64));
             }
         }
     }
-    check_growth(shell, &growth).await
+    check_growth(server.cluster(), &growth).await
 }
 
 fn forward(context: &RequestContext, request: AlterPartitionReassignmentsRequest, actions: &mut Actions) -> Answer {
     let within = request_timeout(request.timeout_ms);
-    let reply = context.shell.ask_controller(requests::AlterPartitionReassignments(request), within, actions);
-    let shell = context.shell.clone();
+    let reply =
+        context.server.cluster().ask_controller(requests::AlterPartitionReassignments(request), within, actions);
+    let server = context.server.clone();
     context.respond_later(async move {
         match reply.await {
             Ok(response) => {
-                shell.notifiers.reconciler.notify();
+                server.cluster().notifiers().reconciler.notify();
                 response
             }
             Err(error) => failed(controller_error_code(&error)),
@@ -110,7 +109,7 @@ pub(crate) fn list(context: &RequestContext, request: ListPartitionReassignments
     // A request may name a partition any number of times.
     let named: usize = request.topics.iter().flatten().map(|topic| topic.partition_indexes.len()).sum();
     match reserve_list(named * LISTED_MOVE_BYTES, "too many partitions for one request: name fewer") {
-        Ok(_reserved) => context.respond(&reassignment::list(&context.shell.image(), &request)),
+        Ok(_reserved) => context.respond(&reassignment::list(&context.server.image(), &request)),
         Err(Rejection { code, message }) => context.respond(&ListPartitionReassignmentsResponse {
             error_code: code.number(),
             error_message: Some(message),

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use highwater_core::controller::image::{Image, Topic};
+use highwater_features::server::Server;
 use highwater_node::tiering::{Ownership, RemoteStatus};
 use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::error_code::ErrorCode;
@@ -12,7 +13,6 @@ use highwater_protocol::message::describe_remote_storage_response::{DescribedBuc
 use highwater_protocol::message::{DescribeRemoteStorageRequest, DescribeRemoteStorageResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 
 use crate::api::limits::{DESCRIBED_FAILURE_CHARACTERS, REMOTE_TOPICS};
 use crate::api::request::rights::Rights;
@@ -20,7 +20,7 @@ use crate::api::request::{Answer, RequestContext};
 
 /// What a node knows about its bucket at one moment.
 pub struct RemoteView<'a> {
-    shell: &'a Shell,
+    server: &'a Server,
     image: &'a Image,
     now: Timestamp,
     backup_ms: Option<u64>,
@@ -31,7 +31,7 @@ pub struct RemoteView<'a> {
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeRemoteStorageRequest, _: &mut Actions) -> Answer {
     context.respond_broad(move |context| {
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
         if let Some(count) = request.topics.as_ref().map(Vec::len).filter(|count| *count > REMOTE_TOPICS) {
             let message = format!("the request has {count} topics, and the limit is {REMOTE_TOPICS}: ask for all");
@@ -43,7 +43,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeRemoteStorageR
             return rejection(code, None);
         }
 
-        let view = RemoteView::new(&context.shell, &image);
+        let view = RemoteView::new(&context.server, &image);
         let mut topics: Vec<RemoteTopic> = match request.topics {
             Some(mut names) => {
                 // A repeated name would multiply the work.
@@ -78,15 +78,21 @@ fn named(view: &RemoteView<'_>, rights: &Rights<'_>, name: String) -> Option<Rem
 }
 
 impl<'a> RemoteView<'a> {
-    pub fn new(shell: &'a Shell, image: &'a Image) -> Self {
-        let has_jobs = shell.buckets.current().is_some();
-        let unknown_led_ms = if has_jobs { 0 } else { milliseconds(shell.clocks.uptime()) };
-        Self { shell, image, now: shell.clock().wall, backup_ms: shell.node.remote_config().backup_ms, unknown_led_ms }
+    pub fn new(server: &'a Server, image: &'a Image) -> Self {
+        let has_jobs = server.data().buckets().current().is_some();
+        let unknown_led_ms = if has_jobs { 0 } else { milliseconds(server.cluster().clocks().uptime()) };
+        Self {
+            server,
+            image,
+            now: server.clock().wall,
+            backup_ms: server.node().remote_config().backup_ms,
+            unknown_led_ms,
+        }
     }
 
     pub fn bucket(&self) -> DescribedBucket {
-        let shell = self.shell;
-        let status = shell.node.bucket_status();
+        let server = self.server;
+        let status = server.node().bucket_status();
         let (ownership, owner) = match status.ownership {
             Ownership::Unknown => ("unknown", None),
             Ownership::Ours => ("ours", None),
@@ -94,18 +100,18 @@ impl<'a> RemoteView<'a> {
             Ownership::Foreign { cluster_id } => ("foreign", cluster_id),
         };
         // Nobody has to run into missing objects before they count.
-        let missing = shell.node.missing_objects().map(|why| (std::time::Instant::now(), why));
-        let (failed_at, read_failure) = missing.or_else(|| shell.reads.remote.counts().last_failure).unzip();
-        let backups = shell.backups.status();
+        let missing = server.node().missing_objects().map(|why| (std::time::Instant::now(), why));
+        let (failed_at, read_failure) = missing.or_else(|| server.data().reads().remote.counts().last_failure).unzip();
+        let backups = server.backups().status();
         DescribedBucket {
-            url: Some(shell.buckets.choice().url).filter(|url| !url.is_empty()),
+            url: Some(server.data().buckets().choice().url).filter(|url| !url.is_empty()),
             is_needed: self.backup_ms.is_some()
                 || self.image.is_restoring()
                 || self.image.tiered_topics().next().is_some(),
             // The command line of 0.5.0 reports a problem without this.
             has_feature_level: true,
-            uptime_ms: milliseconds(shell.clocks.uptime()),
-            problem: shell.buckets.problem().or(status.failure).map(shortened),
+            uptime_ms: milliseconds(server.cluster().clocks().uptime()),
+            problem: server.data().buckets().problem().or(status.failure).map(shortened),
             ownership: ownership.to_owned(),
             owner_cluster_id: owner.unwrap_or_default(),
             foreign_origins: status.foreign_origins,
@@ -125,7 +131,7 @@ impl<'a> RemoteView<'a> {
     }
 
     fn topic(&self, topic: &Topic) -> Option<RemoteTopic> {
-        let node = &self.shell.node;
+        let node = self.server.node();
         let mut described = RemoteTopic::default();
         for partition in &topic.partitions {
             let Some(replica) = node.data(topic.id, partition.index) else { continue };

@@ -30,7 +30,7 @@ pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, ac
         return delete_topic(context, request.topic, actions);
     }
 
-    let may_alter = context.rights(&context.shell.image()).may(Operation::Alter, Resource::Cluster);
+    let may_alter = context.rights(&context.server.image()).may(Operation::Alter, Resource::Cluster);
     if request.operation == RestoreOperation::List as i8 && !may_alter {
         let own_context = context.clone();
         return context.respond_exclusively(async move { look(&own_context, &request).await.unwrap_or_else(failed) });
@@ -61,7 +61,7 @@ async fn look(context: &RequestContext, request: &RestoreBackupRequest) -> Resul
     let _turn = TURN.lock().await;
     let mut response = operate(context, request).await?;
 
-    let image = context.shell.image();
+    let image = context.server.image();
     let sees = |topic: &String| context.rights(&image).may(Operation::Describe, Resource::Topic(topic));
     response.topics.retain(|topic| sees(&topic.name));
     for history in response.backups.iter_mut().flat_map(|backup| &mut backup.histories) {
@@ -97,10 +97,10 @@ fn back_up_topic(context: &RequestContext, name: String) -> Answer {
     if let Err(code) = context.require(Operation::Delete, Resource::Topic(&name)) {
         return context.respond(&failed(Rejection::new(code, missing_right(Operation::Delete))));
     }
-    let shell = Arc::clone(&context.shell);
-    let sees_causes = context.rights(&shell.image()).may(Operation::Describe, Resource::Cluster);
+    let server = Arc::clone(&context.server);
+    let sees_causes = context.rights(&server.image()).may(Operation::Describe, Resource::Cluster);
     context.respond_exclusively(async move {
-        match back_up_before_trim(&shell, &name, sees_causes).await {
+        match back_up_before_trim(server.backups(), &name, sees_causes).await {
             Ok(report) => RestoreBackupResponse { topics: report.into_fields().0, ..Default::default() },
             Err(rejection) => failed(rejection),
         }
@@ -118,11 +118,11 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
     })?;
     if operation == RestoreOperation::Dismiss {
         if !request.validate_only {
-            make_step(&context.shell, Step::dismiss_findings()).await?;
+            make_step(context.server.backups(), Step::dismiss_findings()).await?;
         }
         return Ok(RestoreBackupResponse::default());
     }
-    let mut restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
+    let mut restore = Restore::new(context.server.backups(), &request.bucket, request.validate_only)?;
     restore.point = point_of(request)?;
     restore.skips_schemas = request.skips_schemas;
     let mut response = RestoreBackupResponse { bucket: restore.url().to_owned(), ..Default::default() };

@@ -18,7 +18,7 @@ pub(crate) fn handle(context: &RequestContext, request: UnregisterBrokerRequest,
         let error_message = Some(missing_right(Operation::Alter));
         return context.respond(&UnregisterBrokerResponse { error_message, ..failed(code) });
     }
-    let reply = context.shell.ask_controller(requests::UnregisterBroker(request), CONTROLLER_WAIT, actions);
+    let reply = context.server.cluster().ask_controller(requests::UnregisterBroker(request), CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(response) => response,

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use highwater_common::wording;
+use highwater_features::server::Server;
 use highwater_protocol::records::batch::RecordsError;
 use highwater_protocol::user_group::TOKEN_GROUP;
 use highwater_services::base::inodes::Inodes;
-use highwater_services::shell::Shell;
 use highwater_text::terminal::escaped;
 
 use super::{capacity_warnings, owner_warnings};
@@ -20,11 +20,11 @@ const WARNED_GROUPS: usize = 20;
 const WARNED_PARTITIONS: usize = 20;
 
 /// Returns all warnings of this node.
-pub(crate) fn current(shell: &Shell) -> Vec<String> {
-    let config = &shell.config;
-    let mut warnings = unenforced(shell);
+pub(crate) fn current(server: &Server) -> Vec<String> {
+    let config = server.config();
+    let mut warnings = unenforced(server);
 
-    if !shell.image().security.acls.is_empty() {
+    if !server.image().security.acls.is_empty() {
         warnings.extend(config.security.open_listeners(&config.listeners).map(|listener| {
             format!(
                 "does not enforce the ACLs at its listener {}, because super.users contains User:ANONYMOUS: remove that, or \
@@ -34,18 +34,18 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
         }));
     }
 
-    warnings.extend(shell.certificates.unusable().map(|reason| {
+    warnings.extend(server.security().certificates().unusable().map(|reason| {
         format!(
             "keeps its old certificate, and would not start with the new files ({reason}): repair them, and it reads them again"
         )
     }));
-    warnings.extend(shell.certificates.missing_hosts().map(|(listener, host)| {
+    warnings.extend(server.security().certificates().missing_hosts().map(|(listener, host)| {
         format!(
             "advertises {host} at its listener {listener}, and clients reject its certificate, which lacks that name: give it one \
              that has it, as with `highwater certificates DIR --renew --host {host}`"
         )
     }));
-    if shell.node.is_demoted(config.node_id) {
+    if server.node().is_demoted(config.node_id) {
         warnings.push(
             "leaves its leaderships to other nodes because of a slow disk or a broken link, as far as it has working links with \
              them: it gets them back once it has \
@@ -53,25 +53,25 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
                 .to_owned(),
         );
     }
-    warnings.extend(other_cluster(shell));
-    warnings.extend(lonely_list(shell));
-    warnings.extend(wrong_clock(shell));
-    warnings.extend(overridden_bucket(shell));
-    warnings.extend(shell.metrics.disk_load.warning());
+    warnings.extend(other_cluster(server));
+    warnings.extend(lonely_list(server));
+    warnings.extend(wrong_clock(server));
+    warnings.extend(overridden_bucket(server));
+    warnings.extend(server.telemetry().metrics().disk_load.warning());
     warnings.extend(Inodes::warning(&config.dir));
     warnings.extend(config.journal_dir.as_deref().and_then(Inodes::warning));
-    warnings.extend(unwritten_dead_letters(shell));
-    warnings.extend(retention_losses(shell));
-    warnings.extend(kept_tombstones(shell));
-    warnings.extend(waiting_producers(shell));
-    warnings.extend(capacity_warnings::current(shell));
+    warnings.extend(unwritten_dead_letters(server));
+    warnings.extend(retention_losses(server));
+    warnings.extend(kept_tombstones(server));
+    warnings.extend(waiting_producers(server));
+    warnings.extend(capacity_warnings::current(server));
 
     let own = warnings.iter().map(|warning| format!("node {} {warning}", config.node_id));
-    own.chain(owner_warnings::current(shell)).chain(findings(shell)).collect()
+    own.chain(owner_warnings::current(server)).chain(findings(server)).collect()
 }
 
-fn wrong_clock(shell: &Shell) -> Option<String> {
-    let clock = shell.clock();
+fn wrong_clock(server: &Server) -> Option<String> {
+    let clock = server.clock();
     if clock.dispute_ms > 0 {
         let lead_ms = clock.dispute_ms + clock.skew_ms;
         let lag_ms = -clock.skew_ms;
@@ -94,14 +94,14 @@ fn wrong_clock(shell: &Shell) -> Option<String> {
     ))
 }
 
-fn other_cluster(shell: &Shell) -> Option<String> {
-    if let Some(reason) = shell.node.why_second_cluster() {
+fn other_cluster(server: &Server) -> Option<String> {
+    if let Some(reason) = server.node().why_second_cluster() {
         return Some(format!("serves no clients, {reason}"));
     }
 
     // A node that has been repaired and has joined this cluster is still remembered for some seconds.
-    let mut foreign_nodes = shell.node.foreign_nodes().into_iter();
-    let (node_id, cluster_id) = foreign_nodes.find(|(node_id, _)| !shell.node.is_alive(*node_id))?;
+    let mut foreign_nodes = server.node().foreign_nodes().into_iter();
+    let (node_id, cluster_id) = foreign_nodes.find(|(node_id, _)| !server.node().is_alive(*node_id))?;
     Some(format!(
         "is in contact with node {node_id} of another cluster, {cluster_id}: first find out which cluster has your \
          data, and delete no files. If the two are unrelated, correct the address in --nodes, or undo the `highwater \
@@ -112,10 +112,10 @@ fn other_cluster(shell: &Shell) -> Option<String> {
 }
 
 /// Warns if `cluster.nodes` lists too few other nodes to lead this node back to its cluster.
-fn lonely_list(shell: &Shell) -> Option<String> {
-    let image = shell.image();
-    let own_id = shell.config.node_id;
-    let listed = shell.config.nodes.iter().map(|node| node.node_id);
+fn lonely_list(server: &Server) -> Option<String> {
+    let image = server.image();
+    let own_id = server.config().node_id;
+    let listed = server.config().nodes.iter().map(|node| node.node_id);
     let others: Vec<i32> = listed.filter(|node_id| *node_id != own_id && image.brokers.contains_key(node_id)).collect();
     let lack = match others[..] {
         [] if image.brokers.len() > 1 => "no other node",
@@ -124,7 +124,7 @@ fn lonely_list(shell: &Shell) -> Option<String> {
         _ => return None,
     };
 
-    let addresses = shell.node.node_addresses();
+    let addresses = server.node().node_addresses();
     let members = addresses.iter().filter(|(node_id, _)| image.brokers.contains_key(node_id));
     let list: Vec<String> = members.map(|(node_id, address)| format!("{node_id}={address}")).collect();
     Some(format!(
@@ -134,9 +134,9 @@ fn lonely_list(shell: &Shell) -> Option<String> {
     ))
 }
 
-fn overridden_bucket(shell: &Shell) -> Option<String> {
-    let own = shell.buckets.own_url()?;
-    let in_force = shell.buckets.choice().url;
+fn overridden_bucket(server: &Server) -> Option<String> {
+    let own = server.data().buckets().own_url()?;
+    let in_force = server.data().buckets().choice().url;
     if own.trim_end_matches('/') == in_force.trim_end_matches('/') {
         return None;
     }
@@ -148,11 +148,11 @@ fn overridden_bucket(shell: &Shell) -> Option<String> {
 
 /// Returns warnings about resources that a restore or a mirror promotion did not copy, if this node leads the
 /// controller.
-fn findings(shell: &Shell) -> Vec<String> {
-    if shell.node.controller().serving().is_none() {
+fn findings(server: &Server) -> Vec<String> {
+    if server.node().controller().serving().is_none() {
         return Vec::new();
     }
-    let image = shell.image();
+    let image = server.image();
     let mut findings: Vec<String> = image.open_findings().map(|finding| escaped(&finding.message)).collect();
     if let Some(last) = findings.last_mut() {
         last.push_str(". Once you have dealt with all such findings, run `highwater cluster dismiss`");
@@ -161,8 +161,8 @@ fn findings(shell: &Shell) -> Vec<String> {
 }
 
 /// Returns a warning for each group whose dead letters cannot be written, up to a maximum number.
-fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
-    let unwritten = shell.queues.unwritten_dead_letters.lock();
+fn unwritten_dead_letters(server: &Server) -> Vec<String> {
+    let unwritten = server.data().queues().unwritten_dead_letters.lock();
     let by_group: BTreeMap<&str, &str> =
         unwritten.iter().map(|(id, (_, reason))| (id.group.as_str(), reason.as_str())).collect();
     let warning =
@@ -171,10 +171,10 @@ fn unwritten_dead_letters(shell: &Shell) -> Vec<String> {
 }
 
 /// Returns a warning for each queue that recently lost unfinished records to retention, up to a maximum number.
-fn retention_losses(shell: &Shell) -> Vec<String> {
-    let image = shell.image();
+fn retention_losses(server: &Server) -> Vec<String> {
+    let image = server.image();
     let mut warnings = Vec::new();
-    for ((group, topic_id), records) in shell.node.retention_losses(shell.clock().now) {
+    for ((group, topic_id), records) in server.node().retention_losses(server.clock().now) {
         let Some(topic) = image.topic_by_id(topic_id) else { continue };
         warnings.push(format!(
             "reports that retention or a trim deleted up to {} of topic {} that group {} had not finished: raise the \
@@ -189,9 +189,9 @@ fn retention_losses(shell: &Shell) -> Vec<String> {
 }
 
 /// Returns a warning for each partition with a batch that compaction cannot read, up to a maximum number.
-fn kept_tombstones(shell: &Shell) -> Vec<String> {
+fn kept_tombstones(server: &Server) -> Vec<String> {
     let mut warnings = Vec::new();
-    for (partition, unread) in shell.node.unread_batches().into_iter().take(WARNED_PARTITIONS) {
+    for (partition, unread) in server.node().unread_batches().into_iter().take(WARNED_PARTITIONS) {
         let key = partition.key();
         let advice = match unread.error {
             RecordsError::TooLarge(_) => format!(
@@ -212,27 +212,27 @@ fn kept_tombstones(shell: &Shell) -> Vec<String> {
 }
 
 /// Returns a warning for each partition in which new producers have to wait, up to a maximum number.
-fn waiting_producers(shell: &Shell) -> Vec<String> {
+fn waiting_producers(server: &Server) -> Vec<String> {
     let warning = |partition| {
         format!(
             "lets new producers of {partition} wait, because it has too many idempotent producers: reuse producers, add \
              partitions, or set enable.idempotence=false in those that send only once"
         )
     };
-    shell.node.partitions_at_producer_limit().into_iter().take(WARNED_PARTITIONS).map(warning).collect()
+    server.node().partitions_at_producer_limit().into_iter().take(WARNED_PARTITIONS).map(warning).collect()
 }
 
 /// Logs, once at startup, the security settings that the cluster has stored but this node does not enforce.
-pub fn log_unenforced(shell: &Shell) {
-    for warning in unenforced(shell) {
+pub fn log_unenforced(server: &Server) {
+    for warning in unenforced(server) {
         tracing::warn!("this node {warning}");
     }
 }
 
 /// Finds the stored security settings that are not enforced, as after a start without `--tls` or the right config file.
-fn unenforced(shell: &Shell) -> Vec<String> {
-    let config = &shell.config;
-    let image = shell.image();
+fn unenforced(server: &Server) -> Vec<String> {
+    let config = server.config();
+    let image = server.image();
     let mut warnings = Vec::new();
 
     if !config.security.has_acls && !image.security.acls.is_empty() {

@@ -59,7 +59,7 @@ pub(super) fn check<'a>(
     }
 
     // Once such a cluster is secured, an anonymous owner would stop the queue.
-    let is_open = context.session.is_anonymous() && !context.shell.authorizer.has_acls();
+    let is_open = context.session.is_anonymous() && !context.server.security().authorizer().has_acls();
     if is_open {
         return Ok(OwnerChange::Remove);
     }

@@ -73,7 +73,7 @@ impl ResourceResult {
 }
 
 pub(crate) fn handle<R: AlterRequest>(context: &RequestContext, mut request: R, actions: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let validates_only = request.validates_only();
 
@@ -92,7 +92,7 @@ pub(crate) fn handle<R: AlterRequest>(context: &RequestContext, mut request: R, 
         false
     });
 
-    let test = bucket_test::<R>(&context.shell.buckets, &image, request.resources());
+    let test = bucket_test::<R>(context.server.data().buckets(), &image, request.resources());
     test.before(context, actions, move |context, rejected, actions| {
         for resource in rejected.take(request.resources()) {
             let rejection = Rejection::new(ErrorCode::InvalidConfig, rejected.cause.clone());
@@ -134,13 +134,13 @@ fn forward<R: AlterRequest>(
     }
 
     let forwarded: Vec<ResourceName> = request.resources().iter().map(R::name).collect();
-    let shell = Arc::clone(&context.shell);
-    let request = request.for_controller(Arc::clone(shell.node.static_config()));
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, actions);
+    let server = Arc::clone(&context.server);
+    let request = request.for_controller(Arc::clone(server.node().static_config()));
+    let reply = server.cluster().ask_controller(request, CONTROLLER_WAIT, actions);
     context.respond_later(async move {
         match reply.await {
             Ok(reply) => {
-                shell.apply_image().await;
+                server.cluster().apply_image().await;
                 R::response(Some(reply), results)
             }
             Err(refusal) => {

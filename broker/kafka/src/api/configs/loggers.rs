@@ -59,7 +59,7 @@ pub(super) fn alter(
 
 fn check(rights: &Rights<'_>, operation: Operation, node: &str) -> Result<(), Rejection> {
     rights.require(operation, Resource::Cluster).map_err(|code| Rejection::new(code, missing_right(operation)))?;
-    let own = rights.context.shell.node.identity().node_id;
+    let own = rights.context.server.node().identity().node_id;
     if node.parse() == Ok(own) {
         return Ok(());
     }

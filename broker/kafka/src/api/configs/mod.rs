@@ -44,7 +44,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest
 
     let context = context.clone();
     Answer::Preparing(Box::pin(async move {
-        let origins = Origins::fetch(&context.shell, groups).await;
+        let origins = Origins::fetch(&context.server, groups).await;
         respond(&context, request, origins)
     }))
 }
@@ -61,7 +61,7 @@ fn describe_resources(
     request: &DescribeConfigsRequest,
     origins: &Origins,
 ) -> DescribeConfigsResponse {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let unknown = request.resources.iter().find(|resource| !is_known(resource.resource_type));
     // As in Kafka, one unknown resource type rejects the whole request.
@@ -147,15 +147,15 @@ fn entries(
     check_rights(rights, Operation::DescribeConfigs, kind, name)?;
 
     let Rights { context, image } = rights;
-    let node_id = context.shell.node.identity().node_id;
+    let node_id = context.server.node().identity().node_id;
     check_name(image, node_id, kind, name)?;
 
     let own = image.settings(kind, name);
-    let broker = image.broker_settings(node_id, context.shell.node.static_config());
+    let broker = image.broker_settings(node_id, context.server.node().static_config());
     let keys = resource.configuration_keys.as_deref().unwrap_or_default();
     let mut group_defaults = Settings::new();
     if kind == ResourceType::Group {
-        group_defaults = origins.of(name)?.defaults(&context.shell.node.cluster().group_config.share);
+        group_defaults = origins.of(name)?.defaults(&context.server.node().cluster().group_config.share);
     }
 
     let mut entries = Vec::new();
@@ -237,7 +237,7 @@ fn with_default_in_force(
         default.value = Some(image.default_replicas().to_string());
     }
     if def.name == SASL_ENABLED_MECHANISMS.name() {
-        let logins = context.shell.config.listeners.iter().filter_map(|listener| listener.login.as_ref());
+        let logins = context.server.config().listeners.iter().filter_map(|listener| listener.login.as_ref());
         let names: BTreeSet<&str> =
             logins.flat_map(|login| &login.mechanisms).map(|mechanism| mechanism.name()).collect();
         if !names.is_empty() {
@@ -303,7 +303,7 @@ pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest
         let error_code = code.number();
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
     }
-    let image = context.shell.image();
+    let image = context.server.image();
     if request.resource_types.iter().any(|kind| !is_known(*kind)) {
         let error_code = ErrorCode::UnsupportedVersion.number();
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });

@@ -8,13 +8,12 @@ use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_core::queue::Origin;
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::DescribeConfigsRequest;
-use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use tokio::time::{sleep, timeout};
 
 use crate::api::limits::{ORIGIN_CHECK, ORIGIN_WAIT};
@@ -29,7 +28,7 @@ pub(super) struct Origins(BTreeMap<String, Option<Origin>>);
 
 /// Returns the groups of a request whose coordinators have to be asked.
 pub(super) fn groups_to_ask_about(context: &RequestContext, request: &DescribeConfigsRequest) -> GroupsByCoordinator {
-    let image = context.shell.image();
+    let image = context.server.image();
     let mut groups = GroupsByCoordinator::new();
     // The coordinators of an older release would answer with a whole backup.
     let Some(offsets) = image.topic(OFFSETS_TOPIC).filter(|_| image.has_safe_queues()) else { return groups };
@@ -51,8 +50,8 @@ fn is_group(image: &Image, resource_type: i8, name: &str) -> bool {
 }
 
 impl Origins {
-    pub(super) async fn fetch(shell: &Shell, groups: GroupsByCoordinator) -> Self {
-        let requests = groups.iter().map(|(partition, ids)| timeout(ORIGIN_WAIT, ask(shell, *partition, ids)));
+    pub(super) async fn fetch(server: &Server, groups: GroupsByCoordinator) -> Self {
+        let requests = groups.iter().map(|(partition, ids)| timeout(ORIGIN_WAIT, ask(server, *partition, ids)));
         let answers = join_all(requests).await;
 
         let mut origins = BTreeMap::new();
@@ -81,12 +80,10 @@ impl Origins {
 }
 
 /// Asks a coordinator until it answers.
-async fn ask(shell: &Shell, partition: i32, ids: &[String]) -> GroupsResponse {
+async fn ask(server: &Server, partition: i32, ids: &[String]) -> GroupsResponse {
     loop {
         let request = GroupsRequest { partition, origins_of: ids.to_vec(), ..GroupsRequest::default() };
-        let mut actions = Actions::default();
-        let response = shell.node.ask_about_groups(request, shell.clock(), &mut actions);
-        actions.run(&shell.notifiers);
+        let response = server.cluster().act(|actions| server.node().ask_about_groups(request, server.clock(), actions));
         match response.await {
             Some(response) => return response,
             None => sleep(ORIGIN_CHECK).await,

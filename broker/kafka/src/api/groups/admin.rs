@@ -42,11 +42,10 @@ fn ask_coordinators<R: TypedRequest<Request>, M: Message + Send + 'static, F: Fu
 
     let owned_context = context.clone();
     context.respond_exclusively(async move {
-        let shell = &owned_context.shell;
-        let submitting = shell.broad_requests.run(owned_context.response_caller_id(), |_memory| {
-            let mut actions = Actions::default();
-            let waiting = submit_each(&owned_context, groups, operation, request, &mut actions);
-            actions.run(&shell.notifiers);
+        let server = &owned_context.server;
+        let submitting = server.limits().broad_requests().run(owned_context.response_caller_id(), |_memory| {
+            let waiting =
+                server.cluster().act(|actions| submit_each(&owned_context, groups, operation, request, actions));
             waiting
         });
         answer(submitting.await).await
@@ -61,7 +60,7 @@ fn submit_each<R: TypedRequest<Request>>(
     request: fn(String) -> R,
     actions: &mut Actions,
 ) -> Vec<(String, PendingReply<R::Reply>)> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut waiting = Vec::with_capacity(groups.len());
     let mut growth = Growth::start();
@@ -85,7 +84,7 @@ async fn describe_response(
     waiting: Vec<(String, PendingReply<DescribedGroup>)>,
     includes_operations: bool,
 ) -> DescribeGroupsResponse {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut groups = Vec::new();
     for (group_id, waiting) in waiting {
@@ -112,10 +111,10 @@ pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, _: &mut
     context.respond_listing(async move {
         let mut actions = Actions::default();
         let mut waiting = Vec::new();
-        for coordinator in owned_context.shell.node.groups() {
+        for coordinator in owned_context.server.node().groups() {
             waiting.push(submit_to(&owned_context, &coordinator, requests::List(request.clone()), &mut actions));
         }
-        actions.run(&owned_context.shell.notifiers);
+        actions.run(owned_context.server.cluster().notifiers());
 
         let mut response = ListGroupsResponse::default();
         for waiting in waiting {
@@ -127,7 +126,7 @@ pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, _: &mut
                 Err(code) => response.error_code = code.number(),
             }
         }
-        let image = owned_context.shell.image();
+        let image = owned_context.server.image();
         let rights = owned_context.rights(&image);
         if !rights.may(Operation::Describe, Resource::Cluster) {
             response.groups.retain(|group| rights.may(Operation::Describe, Resource::Group(&group.group_id)));

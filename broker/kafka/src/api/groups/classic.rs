@@ -27,7 +27,7 @@ pub(crate) fn join(context: &RequestContext, request: JoinGroupRequest, actions:
     let member = request.member_id.clone();
     let client_id = context.client_id.clone().unwrap_or_default();
     let name = request.group_instance_id.as_ref().unwrap_or(&client_id);
-    let new_member_id = format!("{}-{}", prefix(name), context.shell.node.random_id());
+    let new_member_id = format!("{}-{}", prefix(name), context.server.node().random_id());
     let join = Join { request, version: context.version, client_id, client_host: context.client_host(), new_member_id };
     let waiting = check_group(context, Operation::Read, &group)
         .and_then(|()| submit(context, &group, requests::Join(join), actions));

@@ -28,7 +28,7 @@ pub(crate) fn heartbeat(
         return context.respond(&heartbeat_failed(code));
     }
     let client = (context.client_id.clone().unwrap_or_default(), context.client_host());
-    let new_member_id = context.shell.node.random_id().to_string();
+    let new_member_id = context.server.node().random_id().to_string();
     let mut heartbeat = match ConsumerHeartbeat::new(request, context.version, client, new_member_id) {
         Ok(heartbeat) => heartbeat,
         Err(rejected) => return context.respond(&rejected),
@@ -52,7 +52,7 @@ fn heartbeat_failed(code: ErrorCode) -> ConsumerGroupHeartbeatResponse {
 
 /// Checks that the client may use the group, and see every topic that it subscribes to by name.
 fn check_rights(context: &RequestContext, request: &ConsumerGroupHeartbeatRequest) -> Result<(), ErrorCode> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     rights.require(Operation::Read, Resource::Group(&request.group_id))?;
     let mut named = request.subscribed_topic_names.iter().flatten();
@@ -73,7 +73,7 @@ pub(crate) fn describe(
     request: ConsumerGroupDescribeRequest,
     actions: &mut Actions,
 ) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let _asks_for_each = context.rights(&image);
     let mut growth = Growth::start();
     let waiting: Vec<_> = distinct(request.group_ids, String::clone)
@@ -87,7 +87,7 @@ pub(crate) fn describe(
         .collect();
     let owned_context = context.clone();
     context.respond_later(async move {
-        let image = owned_context.shell.image();
+        let image = owned_context.server.image();
         let rights = owned_context.rights(&image);
         let mut groups = Vec::new();
         for (group_id, waiting) in waiting {

@@ -9,6 +9,7 @@ use highwater_core::controller::requests;
 use highwater_core::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use highwater_core::rejection::Rejection;
 use highwater_core::typed_request::TypedRequest;
+use highwater_features::server::Server;
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -17,7 +18,6 @@ use highwater_protocol::message::{FindCoordinatorRequest, FindCoordinatorRespons
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
@@ -40,12 +40,12 @@ const CREATE_WAIT: Duration = Duration::from_secs(5);
 pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
     context.respond_later(async move {
-        let shell = &owned_context.shell;
+        let server = &owned_context.server;
         if let Some(topic) = missing_topic(&owned_context, &request) {
-            create_topic(shell, topic).await;
+            create_topic(server, topic).await;
         }
         if let Some(transferred) =
-            leadership_transfers(shell, coordinator_partitions(&shell.image(), &request, owned_context.version))
+            leadership_transfers(server, coordinator_partitions(&server.image(), &request, owned_context.version))
         {
             transferred.await;
         }
@@ -55,7 +55,7 @@ pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _:
 
 /// Returns the topic of the coordinators if it does not exist yet, and the client may see one of those it asks for.
 fn missing_topic(context: &RequestContext, request: &FindCoordinatorRequest) -> Option<&'static str> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let topic = coordinator_topic(request.key_type).filter(|topic| image.topic(topic).is_none())?;
     let rights = context.rights(&image);
     let mut keys = keys(request, context.version);
@@ -78,22 +78,22 @@ fn coordinator_topic(key_type: i8) -> Option<&'static str> {
 }
 
 /// Creates the topic of the coordinators. On success, it is in the image afterwards.
-pub(in crate::api) async fn create_topic(shell: &Arc<Shell>, topic: &'static str) {
+pub(in crate::api) async fn create_topic(server: &Arc<Server>, topic: &'static str) {
     let mut actions = Actions::default();
-    let id = shell.node.random_id();
-    let fixed = Arc::clone(shell.node.static_config());
+    let id = server.node().random_id();
+    let fixed = Arc::clone(server.node().static_config());
     let request = if topic == OFFSETS_TOPIC {
         requests::CreateOffsetsTopic { id, fixed }.erase()
     } else {
         requests::CreateTransactionsTopic { id, fixed }.erase()
     };
-    let created = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let created = server.cluster().ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    actions.run(server.cluster().notifiers());
     match created.await {
         Ok(created) => {
-            shell.notifiers.reconciler.notify();
+            server.cluster().notifiers().reconciler.notify();
             for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
-                let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
+                let serving = server.node().when_serving(topic.topic_id, topic.num_partitions);
                 // Clients will learn later that a partition has no leader yet.
                 drop(tokio::time::timeout(CREATE_WAIT, serving).await);
             }
@@ -126,7 +126,7 @@ fn coordinator_partitions<'a>(
 }
 
 fn answer(context: &RequestContext, request: &FindCoordinatorRequest) -> FindCoordinatorResponse {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     if context.version >= BATCHED {
         let keys = request.coordinator_keys.iter();
@@ -190,9 +190,9 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
         return Err(Rejection::new(ErrorCode::CoordinatorNotAvailable, format!("the topic {name} does not exist yet")));
     };
     let partition = coordinator_partition(topic, key);
-    let mut node_id = PartitionLeader::of(&context.shell, topic, partition).node_id;
+    let mut node_id = PartitionLeader::of(&context.server, topic, partition).node_id;
     if node_id < 0 {
-        node_id = substitute(&context.shell, image, topic.id, partition).unwrap_or(node_id);
+        node_id = substitute(&context.server, image, topic.id, partition).unwrap_or(node_id);
     }
 
     let Some(listener) = image.brokers.get(&node_id).and_then(|broker| context.listener(broker)) else {
@@ -203,13 +203,13 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
 
 /// Returns another replica's node to try during an election, or while this node is cut off. If it does not lead, it says so, and
 /// clients ask again. An error here would be worse: after three, librdkafka waits forever to commit a transaction's offsets.
-fn substitute(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> Option<i32> {
-    let is_offline = has_majority(shell, image, Uuid::nil(), 0) && !has_majority(shell, image, topic, partition);
+fn substitute(server: &Server, image: &Image, topic: Uuid, partition: i32) -> Option<i32> {
+    let is_offline = has_majority(server, image, Uuid::nil(), 0) && !has_majority(server, image, topic, partition);
     if is_offline {
         return None;
     }
     let nodes = image.partition(topic, partition)?.replicas.iter().map(|replica| replica.node_id);
     nodes
-        .filter(|node_id| *node_id != shell.node.identity().node_id)
-        .max_by_key(|node_id| shell.node.is_alive(*node_id))
+        .filter(|node_id| *node_id != server.node().identity().node_id)
+        .max_by_key(|node_id| server.node().is_alive(*node_id))
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use highwater_core::group::{ReportedQueue, requests};
 use highwater_core::queue::Origin;
+use highwater_features::server::Server;
 use highwater_node::Node;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -16,7 +17,6 @@ use highwater_protocol::message::describe_lags_response::{DelayedRecords, Descri
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
@@ -39,7 +39,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, a
         return describe_delayed(context, &request, actions);
     }
 
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let count = request.offsets.len();
     if count > LAG_OFFSETS {
@@ -53,7 +53,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, a
     }
 
     let offsets: Vec<_> = request.offsets.iter().map(|requested| look_up(&rights, requested)).collect();
-    let node = Arc::clone(&context.shell.node);
+    let node = Arc::clone(context.server.node());
     context.respond_later(async move {
         // Batch headers may have to be read from the disk.
         let measuring = spawn_blocking(move || offsets.into_iter().map(|offset| measure(&node, offset)).collect());
@@ -94,7 +94,7 @@ fn describe_delayed(context: &RequestContext, request: &DescribeLagsRequest, act
                 response.has_safe_defaults = queues.iter().any(|queue| queue.origin == Origin::Tools);
                 retain_visible(&owned_context, &mut queues);
                 if wants_depths {
-                    response.depths = depths(&owned_context.shell, queues.clone()).await;
+                    response.depths = depths(&owned_context.server, queues.clone()).await;
                 }
                 for ReportedQueue { topic, partition, delayed, first_unfinished, .. } in queues {
                     if delayed > 0 {
@@ -117,22 +117,22 @@ fn describe_delayed(context: &RequestContext, request: &DescribeLagsRequest, act
 }
 
 fn retain_visible(context: &RequestContext, queues: &mut Vec<ReportedQueue>) {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     queues.retain(|queue| rights.may(Operation::Describe, Resource::Topic(&queue.topic)));
 }
 
 /// Returns the lag of each queue with the records that are backing off, or -1 if its leader does not say.
-async fn depths(shell: &Arc<Shell>, queues: Vec<ReportedQueue>) -> Vec<QueueDepth> {
+async fn depths(server: &Arc<Server>, queues: Vec<ReportedQueue>) -> Vec<QueueDepth> {
     let positions = queues.iter().flat_map(queue_positions).collect();
-    let lags = Lags::fetch(shell, positions).await;
-    let shell = Arc::clone(shell);
+    let lags = Lags::fetch(server, positions).await;
+    let server = Arc::clone(server);
     // Batch headers may have to be read from the disk.
     let measuring = spawn_blocking(move || {
-        let image = shell.image();
+        let image = server.image();
         let mut depths = Vec::new();
         for queue in queues {
-            let records = match lags.of_queue(&shell, &image, &queue) {
+            let records = match lags.of_queue(&server, &image, &queue) {
                 Some(lag) => lag.records.saturating_add(queue.backing_off),
                 None if queue.start < 0 => 0,
                 None => -1,

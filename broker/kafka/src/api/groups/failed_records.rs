@@ -35,7 +35,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeFailedRecordsR
             }
         }
 
-        let image = owned_context.shell.image();
+        let image = owned_context.server.image();
         let rights = owned_context.rights(&image);
         response.ranges = reports.iter().flat_map(|report| visible_ranges(&rights, report)).collect();
         response
@@ -49,7 +49,7 @@ fn submit(
     let mut actions = Actions::default();
     let mut waiting = Vec::new();
     if request.group_id.is_empty() {
-        for coordinator in context.shell.node.groups() {
+        for coordinator in context.server.node().groups() {
             waiting.push(submit_to(context, &coordinator, requests::SummarizeFailures, &mut actions));
         }
     } else {
@@ -57,7 +57,7 @@ fn submit(
         let describe = requests::DescribeFailures { group: request.group_id.clone(), max_bytes };
         waiting.push(submit_share(context, Operation::Describe, &request.group_id, describe, &mut actions));
     }
-    actions.run(&context.shell.notifiers);
+    actions.run(context.server.cluster().notifiers());
     waiting
 }
 

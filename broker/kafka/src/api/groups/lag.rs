@@ -6,9 +6,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use highwater_core::controller::image::Image;
 use highwater_core::group::{ReportedOffset, ReportedQueue, UncommittedPartition};
+use highwater_features::server::Server;
 use highwater_node::{Lag, PartitionOffset};
-use highwater_services::base::actions::Actions;
-use highwater_services::shell::Shell;
 
 use crate::api::limits::LAG_WAIT;
 
@@ -20,32 +19,30 @@ pub struct Lags(BTreeMap<PartitionOffset, Lag>);
 
 impl Lags {
     /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
-    pub async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
-        Self::fetch_within(shell, positions, Vec::new(), LAG_WAIT).await
+    pub async fn fetch(server: &Server, positions: Vec<Position<'_>>) -> Self {
+        Self::fetch_within(server, positions, Vec::new(), LAG_WAIT).await
     }
 
     /// Asks other nodes about the positions that this node cannot measure, and asks the leaders of the `uncommitted`
     /// partitions. Ignores nodes that do not answer within `wait`.
     pub async fn fetch_within(
-        shell: &Shell,
+        server: &Server,
         positions: Vec<Position<'_>>,
         uncommitted: Vec<&UncommittedPartition>,
         wait: Duration,
     ) -> Self {
-        let image = shell.image();
+        let image = server.image();
         let mut elsewhere: Vec<_> =
             uncommitted.into_iter().filter_map(|partition| start_of_member(&image, partition)).collect();
         for position in positions {
-            if !can_measure(shell, &image, position) {
+            if !can_measure(server, &image, position) {
                 elsewhere.extend(by_id(&image, position));
             }
         }
         elsewhere.sort_unstable();
         elsewhere.dedup();
 
-        let mut actions = Actions::default();
-        let replies = shell.node.request_lags(elsewhere, &mut actions);
-        actions.run(&shell.notifiers);
+        let replies = server.cluster().act(|actions| server.node().request_lags(elsewhere, actions));
         let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(wait, reply))).await;
 
         let mut lags = BTreeMap::new();
@@ -62,22 +59,22 @@ impl Lags {
     }
 
     /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.
-    pub fn of(&self, shell: &Shell, image: &Image, position: Position<'_>) -> Option<Lag> {
-        self.at(shell, &by_id(image, position)?)
+    pub fn of(&self, server: &Server, image: &Image, position: Position<'_>) -> Option<Lag> {
+        self.at(server, &by_id(image, position)?)
     }
 
     /// Returns the lag from where the member began to read.
-    pub fn of_uncommitted(&self, shell: &Shell, image: &Image, partition: &UncommittedPartition) -> Option<Lag> {
-        self.at(shell, &start_of_member(image, partition)?)
+    pub fn of_uncommitted(&self, server: &Server, image: &Image, partition: &UncommittedPartition) -> Option<Lag> {
+        self.at(server, &start_of_member(image, partition)?)
     }
 
-    fn at(&self, shell: &Shell, position: &PartitionOffset) -> Option<Lag> {
-        shell.node.lag_at(position).or_else(|| self.0.get(position).copied())
+    fn at(&self, server: &Server, position: &PartitionOffset) -> Option<Lag> {
+        server.node().lag_at(position).or_else(|| self.0.get(position).copied())
     }
 
     /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
-    pub fn of_queue(&self, shell: &Shell, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
-        let mut lags = queue_positions(queue).map(|position| self.of(shell, image, position));
+    pub fn of_queue(&self, server: &Server, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
+        let mut lags = queue_positions(queue).map(|position| self.of(server, image, position));
         // A queue that has not begun has no position. The inner `None` is a lag that is unknown.
         let from_start = lags.next()??;
         let from_end = match lags.next() {
@@ -101,8 +98,8 @@ pub fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'
     offsets.into_iter().flatten().map(move |offset| (queue.topic.as_str(), queue.partition, offset, term))
 }
 
-fn can_measure(shell: &Shell, image: &Image, (topic, partition, ..): Position<'_>) -> bool {
-    let partition = image.topic(topic).and_then(|topic| shell.node.partition(topic.id, partition));
+fn can_measure(server: &Server, image: &Image, (topic, partition, ..): Position<'_>) -> bool {
+    let partition = image.topic(topic).and_then(|topic| server.node().partition(topic.id, partition));
     partition.is_some_and(|partition| partition.committed().is_some())
 }
 

@@ -42,15 +42,15 @@ fn submit<R: TypedRequest<Request>>(
     request: R,
     actions: &mut Actions,
 ) -> PendingReply<R::Reply> {
-    let shell = &context.shell;
-    let image = shell.image();
+    let server = &context.server;
+    let image = server.image();
     if image.is_restoring() {
         // The group may not have its offsets yet, and its consumers would reset.
         return Err(ErrorCode::CoordinatorNotAvailable);
     }
     let topic = image.topic(OFFSETS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
     let coordinator =
-        shell.node.group(topic.id, coordinator_partition(topic, group_id)).ok_or(ErrorCode::NotCoordinator)?;
+        server.node().group(topic.id, coordinator_partition(topic, group_id)).ok_or(ErrorCode::NotCoordinator)?;
     submit_to(context, &coordinator, request, actions)
 }
 
@@ -62,7 +62,7 @@ pub(super) fn submit_to<M: Machine<Request: AnyRequest>, R: TypedRequest<M::Requ
     actions: &mut Actions,
 ) -> Result<TypedReply<M::Reply, R::Reply>, ErrorCode> {
     check_serving(context, coordinator)?;
-    Ok(coordinator.ask(request, context.shell.clock(), actions))
+    Ok(coordinator.ask(request, context.server.clock(), actions))
 }
 
 /// Checks that a coordinator on this node can take requests.
@@ -70,12 +70,12 @@ fn check_serving<M: Machine>(context: &RequestContext, coordinator: &Arc<Replica
     if coordinator.serving().is_none() {
         let topic = coordinator.key().topic_id;
         let partition = coordinator.key().partition;
-        let leader = context.shell.node.leader(topic, partition).map(|leader| leader.node_id);
+        let leader = context.server.node().leader(topic, partition).map(|leader| leader.node_id);
         return Err(match leader {
             _ if coordinator.is_offline() => ErrorCode::CoordinatorNotAvailable,
-            Some(leader) if leader != context.shell.node.identity().node_id => ErrorCode::NotCoordinator,
+            Some(leader) if leader != context.server.node().identity().node_id => ErrorCode::NotCoordinator,
             // Without a majority, the coordinator cannot load, and clients should not wait for it.
-            _ if !has_majority(&context.shell, &context.shell.image(), topic, partition) => {
+            _ if !has_majority(&context.server, &context.server.image(), topic, partition) => {
                 ErrorCode::CoordinatorNotAvailable
             }
             _ => ErrorCode::CoordinatorLoadInProgress,

@@ -118,12 +118,12 @@ fn decide_commit(
     let group = request.group_id.clone();
 
     let has_no_member = request.member_id.is_empty() && transaction.is_none() && !sent.is_empty();
-    let is_reset = has_no_member && context.shell.resets.count(context.client.connection.number, &group);
+    let is_reset = has_no_member && context.server.security().resets().count(context.client.connection.number, &group);
     let resetter = is_reset.then(|| context.clone());
 
     let waiting = if sent.is_empty() {
         None
-    } else if context.shell.node.check_space().is_err() {
+    } else if context.server.node().check_space().is_err() {
         Some(Err(ErrorCode::CoordinatorNotAvailable))
     } else {
         let request = requests::CommitOffsets { request, version: context.version, transaction };
@@ -152,7 +152,7 @@ fn take_uncommittable(
     request: &mut OffsetCommitRequest,
     transaction: Option<&OffsetsTransaction>,
 ) -> Vec<OffsetCommitResponseTopic> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let may_commit = check_committer(&rights, &request.group_id, transaction);
     let first_by_id = if transaction.is_some() { IN_TRANSACTION_BY_ID } else { BY_ID };
@@ -255,7 +255,7 @@ pub(crate) fn fetch(context: &RequestContext, request: OffsetFetchRequest, actio
     let version = context.version;
     let requires_stable = request.require_stable;
     let mut groups = if version >= MANY_GROUPS { request.groups } else { vec![group_of_old_version(request)] };
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut known = BTreeSet::new();
     groups.retain(|group| known.insert(group.group_id.clone()));
@@ -315,7 +315,7 @@ async fn finish_fetch(context: &RequestContext, fetch: PendingFetch) -> OffsetFe
     }
 
     if group.topics.is_none() {
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
         response.topics.retain(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
     }
@@ -411,7 +411,7 @@ pub(crate) fn delete_offsets(
     mut request: OffsetDeleteRequest,
     actions: &mut Actions,
 ) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let rejected: Vec<_> = request.topics.iter_mut().map(|topic| take_undeletable(&rights, topic)).collect();
     request.topics.retain(|topic| !topic.partitions.is_empty());

@@ -46,7 +46,7 @@ pub(crate) fn heartbeat(
 }
 
 pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequest, actions: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     // `submit_share` asks for the rights to each group, but a request may have none.
     context.rights(&image);
     let mut waiting = Vec::new();
@@ -59,7 +59,7 @@ pub(crate) fn describe(context: &RequestContext, request: ShareGroupDescribeRequ
     }
     let owned_context = context.clone();
     context.respond_later(async move {
-        let image = owned_context.shell.image();
+        let image = owned_context.server.image();
         let rights = owned_context.rights(&image);
         let mut groups = Vec::new();
         for (waiting, group_id) in waiting {
@@ -103,12 +103,12 @@ pub(super) fn message_of(code: ErrorCode) -> Option<String> {
 }
 
 fn check_feature(context: &RequestContext) -> Result<(), ErrorCode> {
-    if context.shell.image().share_version() == 0 { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
+    if context.server.image().share_version() == 0 { Err(ErrorCode::UnsupportedVersion) } else { Ok(()) }
 }
 
 /// Checks that the client may use the group, and see every topic that it subscribes to.
 fn check_heartbeat(context: &RequestContext, request: &ShareGroupHeartbeatRequest) -> Result<(), ErrorCode> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     rights.require(Operation::Read, Resource::Group(&request.group_id))?;
     let mut named = request.subscribed_topic_names.iter().flatten();

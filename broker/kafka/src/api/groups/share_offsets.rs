@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::group::{ReportedQueue, requests};
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic;
@@ -28,7 +29,6 @@ use highwater_protocol::message::{
 use highwater_services::base::actions::Actions;
 use highwater_services::base::memory::Growth;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::lag::{Lags, queue_positions};
@@ -51,7 +51,7 @@ pub(crate) fn describe(
     request: DescribeShareGroupOffsetsRequest,
     actions: &mut Actions,
 ) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     // `submit_share` asks for the rights to each group, but a request may have none.
     context.rights(&image);
     let mut waiting = Vec::new();
@@ -86,7 +86,7 @@ async fn describe_topics(
     requested: Option<Vec<RequestedTopic>>,
     mut queues: Vec<ReportedQueue>,
 ) -> Vec<DescribedTopic> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     if let Some(requested) = &requested {
         let mut names: Vec<&String> = requested.iter().map(|topic| &topic.topic_name).collect();
@@ -94,7 +94,7 @@ async fn describe_topics(
         queues.retain(|queue| names.binary_search(&&queue.topic).is_ok());
     }
     queues.retain(|queue| rights.may(Operation::Describe, Resource::Topic(&queue.topic)));
-    let described = describe_queues(&context.shell, queues, context.version >= WITH_LAG).await;
+    let described = describe_queues(&context.server, queues, context.version >= WITH_LAG).await;
 
     let Some(requested) = requested else {
         let topics = described.into_iter().map(|(topic_name, partitions)| DescribedTopic {
@@ -126,16 +126,16 @@ fn describe_requested(rights: &Rights<'_>, topic: RequestedTopic, described: &De
     DescribedTopic { partitions, topic_id, topic_name }
 }
 
-async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_lag: bool) -> Described {
+async fn describe_queues(server: &Arc<Server>, queues: Vec<ReportedQueue>, with_lag: bool) -> Described {
     let positions = if with_lag { queues.iter().flat_map(queue_positions).collect() } else { Default::default() };
-    let lags = Lags::fetch(shell, positions).await;
-    let shell = Arc::clone(shell);
-    let image = shell.image();
+    let lags = Lags::fetch(server, positions).await;
+    let server = Arc::clone(server);
+    let image = server.image();
     // Batch headers may have to be read from the disk.
     let describing = tokio::task::spawn_blocking(move || {
         let mut described = Described::new();
         for queue in queues {
-            let lag = if with_lag { lags.of_queue(&shell, &image, &queue) } else { None };
+            let lag = if with_lag { lags.of_queue(&server, &image, &queue) } else { None };
             let partition = DescribedPartition {
                 partition_index: queue.partition,
                 start_offset: queue.start,
@@ -162,7 +162,7 @@ pub(crate) fn alter(
     let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
     let denied: Vec<_> = denied.map(reset_denied).collect();
     let group = request.group_id.clone();
-    let epochs = leader_epochs(&context.shell, &request);
+    let epochs = leader_epochs(&context.server, &request);
     let waiting = submit_share(context, Operation::Read, &group, requests::ResetQueues(request, epochs), actions);
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
@@ -190,13 +190,13 @@ fn reset_denied(topic: AlterShareGroupOffsetsRequestTopic) -> AlterShareGroupOff
     AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id: Uuid::nil(), partitions }
 }
 
-fn leader_epochs(shell: &Shell, request: &AlterShareGroupOffsetsRequest) -> BTreeMap<(Uuid, i32), i32> {
-    let image = shell.image();
+fn leader_epochs(server: &Server, request: &AlterShareGroupOffsetsRequest) -> BTreeMap<(Uuid, i32), i32> {
+    let image = server.image();
     let mut epochs = BTreeMap::new();
     for topic in &request.topics {
         let Some(id) = image.topic(&topic.topic_name).map(|topic| topic.id) else { continue };
         for index in topic.partitions.iter().map(|partition| partition.partition_index) {
-            epochs.extend(shell.node.leader(id, index).map(|leader| ((id, index), leader.epoch.0)));
+            epochs.extend(server.node().leader(id, index).map(|leader| ((id, index), leader.epoch.0)));
         }
     }
     epochs

@@ -3,8 +3,8 @@
 use std::pin::Pin;
 
 use highwater_core::controller::image::Image;
+use highwater_features::server::Server;
 use highwater_node::{Leader, Node};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -13,12 +13,18 @@ use crate::api::request::RequestContext;
 
 /// Waits for a partition's new leader, which may be this node. A client that got its error earlier would find no
 /// leader, pause, and retry.
-pub(crate) async fn new_leader(shell: &Shell, name: &str, id: Uuid, partition: i32, until: Instant) -> Option<Leader> {
-    let image = shell.image();
+pub(crate) async fn new_leader(
+    server: &Server,
+    name: &str,
+    id: Uuid,
+    partition: i32,
+    until: Instant,
+) -> Option<Leader> {
+    let image = server.image();
     let topic = if id.is_nil() { image.topic(name) } else { image.topic_by_id(id) }?.id;
-    let has_leader = shell.node.when(move |node| available_leader(node, topic, partition).is_some());
+    let has_leader = server.node().when(move |node| available_leader(node, topic, partition).is_some());
     drop(tokio::time::timeout_at(until, has_leader).await);
-    available_leader(&shell.node, topic, partition)
+    available_leader(server.node(), topic, partition)
 }
 
 /// Returns a partition's leader, if it is this node and takes requests, or another node that is alive.
@@ -35,23 +41,25 @@ fn available_leader(node: &Node, topic: Uuid, partition: i32) -> Option<Leader> 
 /// Waits until stopping nodes have transferred leadership of these partitions, as far as other nodes can take over.
 /// Returns `None` if no node is stopping. A client that is sent to a stopping node may retry only after a second.
 pub(crate) fn leadership_transfers(
-    shell: &Shell,
+    server: &Server,
     partitions: impl Iterator<Item = (Uuid, i32)>,
 ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
-    let stopping = shell.node.stopping_nodes(shell.clock().now);
+    let stopping = server.node().stopping_nodes(server.clock().now);
     if stopping.is_empty() {
         return None;
     }
 
-    let image = shell.image();
+    let image = server.image();
     let mut pending = Vec::new();
     for partition in partitions {
-        if is_led_by(&shell.node, &stopping, &partition) && has_successor(&shell.node, &image, &stopping, &partition) {
+        if is_led_by(server.node(), &stopping, &partition)
+            && has_successor(server.node(), &image, &stopping, &partition)
+        {
             pending.push(partition);
         }
     }
 
-    let transferred = shell.node.when(move |node| {
+    let transferred = server.node().when(move |node| {
         // Forget the partitions that have moved, up to one that has not.
         while pending.pop_if(|last| !is_led_by(node, &stopping, last)).is_some() {}
         pending.is_empty()
@@ -75,7 +83,7 @@ pub(crate) fn endpoints<E>(
     context: &RequestContext,
     endpoint: impl Fn(i32, String, i32, Option<String>) -> E,
 ) -> Vec<E> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let mut endpoints = Vec::new();
     for broker in image.brokers.values() {
         let Some(listener) = context.listener(broker) else { continue };

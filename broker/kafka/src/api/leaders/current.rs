@@ -1,16 +1,16 @@
 //! The leader and the replicas of a partition, as clients are told them.
 
 use highwater_core::controller::image::{Partition, ReplicaId, Topic};
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::LeaderEpoch;
-use highwater_services::shell::Shell;
 
 /// Epoch of a partition of which this node knows no leader, not even a former one. Every leader has a higher one.
 const BEFORE_ALL_LEADERS: LeaderEpoch = LeaderEpoch(0);
 
 /// Returns the node that leads the controller, or -1.
-pub(crate) fn controller(shell: &Shell) -> i32 {
-    shell.node.controller_node().unwrap_or(-1)
+pub(crate) fn controller(server: &Server) -> i32 {
+    server.node().controller_node().unwrap_or(-1)
 }
 
 /// The nodes that have replicas of a partition.
@@ -22,10 +22,10 @@ pub struct ReplicaNodes {
 }
 
 impl ReplicaNodes {
-    pub fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
+    pub fn of(server: &Server, partition: &Partition, leader: &PartitionLeader) -> Self {
         let replicas = partition.assignment().replicas;
         let (mut in_sync, mut offline): (Vec<i32>, Vec<i32>) =
-            replicas.iter().partition(|node_id| shell.node.is_reachable(**node_id));
+            replicas.iter().partition(|node_id| server.node().is_reachable(**node_id));
         let joining =
             partition.joining.iter().map(|raft_id| ReplicaId::from_raft_id(*raft_id).node_id).collect::<Vec<i32>>();
         in_sync.retain(|node_id| !joining.contains(node_id) && !leader.behind.contains(node_id));
@@ -48,17 +48,17 @@ pub struct PartitionLeader {
 }
 
 impl PartitionLeader {
-    pub fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
-        match shell.node.leader(topic.id, partition) {
-            Some(leader) if serves(shell, leader.node_id, topic, partition) => Self {
+    pub fn of(server: &Server, topic: &Topic, partition: i32) -> Self {
+        match server.node().leader(topic.id, partition) {
+            Some(leader) if serves(server, leader.node_id, topic, partition) => Self {
                 error: ErrorCode::None,
                 node_id: leader.node_id,
                 epoch: leader.epoch.0,
-                behind: shell.node.out_of_sync_nodes(topic.id, partition),
+                behind: server.node().out_of_sync_nodes(topic.id, partition),
             },
             Some(leader) => Self::unavailable(leader.epoch),
             None => {
-                Self::unavailable(shell.node.former_leader_epoch(topic.id, partition).unwrap_or(BEFORE_ALL_LEADERS))
+                Self::unavailable(server.node().former_leader_epoch(topic.id, partition).unwrap_or(BEFORE_ALL_LEADERS))
             }
         }
     }
@@ -71,13 +71,13 @@ impl PartitionLeader {
 }
 
 /// Whether a partition's leader is serving it. If that is another node, this only checks that it is alive.
-fn serves(shell: &Shell, node_id: i32, topic: &Topic, partition: i32) -> bool {
-    if node_id != shell.node.identity().node_id {
-        return shell.node.is_reachable(node_id);
+fn serves(server: &Server, node_id: i32, topic: &Topic, partition: i32) -> bool {
+    if node_id != server.node().identity().node_id {
+        return server.node().is_reachable(node_id);
     }
-    if shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some()) {
+    if server.node().partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some()) {
         return true;
     }
     // A partition that is being restored has a leader, too.
-    shell.node.data(topic.id, partition).is_some_and(|replica| replica.serving().is_some())
+    server.node().data(topic.id, partition).is_some_and(|replica| replica.serving().is_some())
 }

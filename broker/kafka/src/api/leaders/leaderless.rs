@@ -1,31 +1,31 @@
 //! Explains why a partition has no leader, and what to do.
 
 use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
-use highwater_services::shell::Shell;
+use highwater_features::server::Server;
 use uuid::Uuid;
 
 use super::current::PartitionLeader;
 
 /// Whether enough replicas of a partition are available to elect a leader.
-pub(crate) fn has_majority(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> bool {
+pub(crate) fn has_majority(server: &Server, image: &Image, topic: Uuid, partition: i32) -> bool {
     image
         .partition(topic, partition)
-        .is_some_and(|partition| partition.has_majority(|node_id| shell.node.is_alive(node_id)))
+        .is_some_and(|partition| partition.has_majority(|node_id| server.node().is_alive(node_id)))
 }
 
 /// Returns the first live replica with a complete log. It can continue alone if an operator allows that.
-pub(crate) fn recoverable_replica(shell: &Shell, partition: &Partition) -> Option<ReplicaId> {
+pub(crate) fn recoverable_replica(server: &Server, partition: &Partition) -> Option<ReplicaId> {
     let mut complete = partition.replicas.iter().filter(|replica| !partition.joining.contains(&replica.raft_id));
-    complete.find(|replica| shell.node.is_alive(replica.node_id)).copied()
+    complete.find(|replica| server.node().is_alive(replica.node_id)).copied()
 }
 
 /// Returns why a partition has no leader, and what to do. `None` if it has one.
-pub fn leaderless_reason(shell: &Shell, topic: &Topic, partition: i32) -> Option<String> {
-    if PartitionLeader::of(shell, topic, partition).error.is_none() {
+pub fn leaderless_reason(server: &Server, topic: &Topic, partition: i32) -> Option<String> {
+    if PartitionLeader::of(server, topic, partition).error.is_none() {
         return None;
     }
     let assigned = topic.partitions.get(usize::try_from(partition).ok()?)?;
-    let (all, able) = assigned.voters(|node_id| shell.node.is_alive(node_id));
+    let (all, able) = assigned.voters(|node_id| server.node().is_alive(node_id));
     if able * 2 > all {
         return Some("no leader yet: an election is under way".to_owned());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::BoxFuture;
 use highwater_core::controller::image::{Partition, Topic};
-use highwater_services::shell::Shell;
+use highwater_features::server::Server;
 use uuid::Uuid;
 
 use crate::api::limits::FIRST_LEADER_WAIT;
@@ -14,8 +14,8 @@ pub(crate) struct Listing(BTreeMap<Uuid, i32>);
 
 impl Listing {
     /// Determines which partitions Metadata omits now. Call it after taking the metadata image for the response.
-    pub(crate) fn now(shell: &Shell) -> Self {
-        Self(shell.node.unlisted_partitions(shell.clock().now))
+    pub(crate) fn now(server: &Server) -> Self {
+        Self(server.node().unlisted_partitions(server.clock().now))
     }
 
     /// Returns the partitions to list. `None` if the whole topic is left out.
@@ -27,9 +27,9 @@ impl Listing {
 }
 
 /// Waits briefly for the first leaders of the requested topics' new partitions. `None` if there are no new partitions.
-pub(crate) fn first_leaders(shell: &Shell, requested: impl Iterator<Item = Uuid>) -> Option<BoxFuture<'static, ()>> {
-    let now = shell.clock().now;
-    let unlisted = shell.node.unlisted_partitions(now);
+pub(crate) fn first_leaders(server: &Server, requested: impl Iterator<Item = Uuid>) -> Option<BoxFuture<'static, ()>> {
+    let now = server.clock().now;
+    let unlisted = server.node().unlisted_partitions(now);
     if unlisted.is_empty() {
         return None;
     }
@@ -38,7 +38,7 @@ pub(crate) fn first_leaders(shell: &Shell, requested: impl Iterator<Item = Uuid>
         return None;
     }
 
-    let listed = shell.node.when(move |node| {
+    let listed = server.node().when(move |node| {
         let unlisted = node.unlisted_partitions(now);
         !awaited.iter().any(|topic| unlisted.contains_key(topic))
     });

@@ -7,13 +7,13 @@ use highwater_core::rejection::Rejection;
 use highwater_features::mirror::promotion::Attempt;
 use highwater_features::mirror::settings::without_secrets;
 use highwater_features::mirror::{self, Source};
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::MirrorOperation;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::{require, settings};
@@ -24,13 +24,13 @@ pub(crate) fn handle(context: &RequestContext, request: AlterMirrorsRequest, _: 
     if let Err(denial) = require(context, Operation::Alter) {
         return context.respond(&failed(denial, AlterMirrorsResponse::default()));
     }
-    let shell = Arc::clone(&context.shell);
+    let server = Arc::clone(&context.server);
     let is_promotion = request.operation == MirrorOperation::Promote.number();
     let response = async move {
         let deadline = Instant::now() + CONTROLLER_WAIT;
         loop {
             let mut response = AlterMirrorsResponse::default();
-            match operate(&shell, &request, &mut response).await {
+            match operate(&server, &request, &mut response).await {
                 Ok(()) => return response,
                 // Another change came first. All checks begin again with its result.
                 Err(Rejection { code: CONFLICT, .. }) if Instant::now() < deadline => {
@@ -52,7 +52,7 @@ fn failed(Rejection { code, message }: Rejection, response: AlterMirrorsResponse
 }
 
 async fn operate(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: &AlterMirrorsRequest,
     response: &mut AlterMirrorsResponse,
 ) -> Result<(), Rejection> {
@@ -60,26 +60,26 @@ async fn operate(
 
     let operation = operation(request).map_err(|why| Rejection::new(ErrorCode::InvalidRequest, why))?;
     if operation == Create {
-        return settings::create(shell, request, response).await;
+        return settings::create(server, request, response).await;
     }
 
-    let mirror = &stored(shell, &request.name)?;
+    let mirror = &stored(server, &request.name)?;
     response.source_cluster_id.clone_from(&mirror.source_cluster_id);
     let topics = &request.topics[..];
     let is_dry_run = request.validate_only;
-    let mut attempt = Attempt { shell, mirror, topics, is_dry_run, ends: &mut response.ends };
+    let mut attempt = Attempt { server, mirror, topics, is_dry_run, ends: &mut response.ends };
     match operation {
-        Create | Alter => settings::alter(shell, request, mirror, response).await,
-        Pause => pause(shell, request, mirror, true).await,
-        Resume => resume(shell, request, mirror).await,
+        Create | Alter => settings::alter(server, request, mirror, response).await,
+        Pause => pause(server, request, mirror, true).await,
+        Resume => resume(server, request, mirror).await,
         Promote if request.force => attempt.forced().await,
         Promote => attempt.planned().await,
         Delete if request.force => {
             attempt.forced().await?;
-            if is_dry_run { Ok(()) } else { apply(shell, request, mirror, Action::Delete(())).await }
+            if is_dry_run { Ok(()) } else { apply(server, request, mirror, Action::Delete(())).await }
         }
-        Delete => apply(shell, request, mirror, Action::Delete(())).await,
-        Resync => resync(shell, request, mirror).await,
+        Delete => apply(server, request, mirror, Action::Delete(())).await,
+        Resync => resync(server, request, mirror).await,
     }
 }
 
@@ -105,54 +105,54 @@ fn operation(request: &AlterMirrorsRequest) -> Result<MirrorOperation, String> {
     Ok(operation)
 }
 
-fn stored(shell: &Shell, name: &str) -> Result<Arc<Mirror>, Rejection> {
-    shell.image().mirrors.get(name).cloned().ok_or_else(|| not_found(name))
+fn stored(server: &Server, name: &str) -> Result<Arc<Mirror>, Rejection> {
+    server.image().mirrors.get(name).cloned().ok_or_else(|| not_found(name))
 }
 
 async fn apply(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: &AlterMirrorsRequest,
     mirror: &Mirror,
     action: Action,
 ) -> Result<(), Rejection> {
     if request.validate_only {
-        return Edit::new(mirror, action).check(&shell.image(), shell.node.static_config());
+        return Edit::new(mirror, action).check(&server.image(), server.node().static_config());
     }
-    mirror::edit(shell, mirror, action).await?;
+    mirror::edit(server.mirrors(), mirror, action).await?;
     Ok(())
 }
 
 async fn pause(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: &AlterMirrorsRequest,
     mirror: &Mirror,
     is_paused: bool,
 ) -> Result<(), Rejection> {
-    apply(shell, request, mirror, Action::Pause(Pause { topics: request.topics.clone(), is_paused })).await
+    apply(server, request, mirror, Action::Pause(Pause { topics: request.topics.clone(), is_paused })).await
 }
 
-async fn resume(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
+async fn resume(server: &Arc<Server>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
     if mirror.is_paused && !request.topics.is_empty() {
         let message = format!("the whole mirror {} is paused: resume it without naming topics", mirror.name);
         return Err(Rejection::new(ErrorCode::InvalidRequest, message));
     }
-    pause(shell, request, mirror, false).await?;
+    pause(server, request, mirror, false).await?;
     if mirror.is_paused {
         return Ok(());
     }
     // With a new revision, the leaders try their failed partitions again.
-    apply(shell, request, mirror, Action::Put(Mirror { revision: mirror.revision + 1, ..mirror.clone() })).await
+    apply(server, request, mirror, Action::Put(Mirror { revision: mirror.revision + 1, ..mirror.clone() })).await
 }
 
 /// Deletes topics here, and creates them again, as the mirror does with any topic that it lacks.
-async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
-    let source = Source::new(shell, mirror).map_err(nothing_deleted)?;
+async fn resync(server: &Arc<Server>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
+    let source = Source::new(server.mirrors(), mirror).map_err(nothing_deleted)?;
     if mirror.is_paused {
         let why = format!("mirror {} is paused, and would not copy it again: resume it first", mirror.name);
         return Err(nothing_deleted(why));
     }
     for name in &request.topics {
-        if !own_topic(&shell.image(), mirror, name)?.is_copied() {
+        if !own_topic(&server.image(), mirror, name)?.is_copied() {
             return Err(nothing_deleted(format!("topic {name} was promoted, and may have records of its own")));
         }
         if !source.settings.wants_topic(name) {
@@ -168,16 +168,16 @@ async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
         return Ok(());
     }
 
-    let admin = shell.own_client().await.map_err(nothing_deleted)?.admin();
+    let admin = server.cluster().own_client().await.map_err(nothing_deleted)?.admin();
     for result in admin.delete_topics(&request.topics).await.map_err(deletion_failed)? {
         result.map_err(deletion_failed)?;
     }
 
     // Until they are back, `status` would not miss them.
-    if !highwater_features::registry::catch_up(shell).await {
+    if !highwater_features::registry::catch_up(server.cluster()).await {
         return Err(not_created_yet("the controller does not answer".to_owned()));
     }
-    mirror::state::copy_topics(shell, mirror, &source, &request.topics).await.map_err(not_created_yet)
+    mirror::state::copy_topics(server, mirror, &source, &request.topics).await.map_err(not_created_yet)
 }
 
 fn nothing_deleted(why: String) -> Rejection {

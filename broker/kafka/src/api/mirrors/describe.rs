@@ -3,13 +3,13 @@
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Mirror, MirroredTopic, Phase, not_found};
 use highwater_core::rejection::Rejection;
+use highwater_features::mirror::findings::Finding;
 use highwater_features::mirror::settings;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::describe_mirrors_response::{self as response, DescribedMirror, MirrorFinding};
 use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsResponse};
 use highwater_services::base::actions::Actions;
-use highwater_services::feature_state::mirrors::findings::Finding;
-use highwater_services::shell::Shell;
 
 use super::require;
 use crate::api::request::{Answer, RequestContext};
@@ -19,8 +19,8 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeMirrorsRequest, 
         return context.respond(&failed(denial));
     }
     context.respond_broad(move |context| {
-        let image = context.shell.image();
-        let describe = |mirror: &Mirror| described(&context.shell, &image, mirror, request.include_partitions);
+        let image = context.server.image();
+        let describe = |mirror: &Mirror| described(&context.server, &image, mirror, request.include_partitions);
         let mirrors = match &request.name {
             Some(name) => match image.mirrors.get(name) {
                 Some(mirror) => vec![describe(mirror)],
@@ -36,7 +36,7 @@ fn failed(Rejection { code, message }: Rejection) -> DescribeMirrorsResponse {
     DescribeMirrorsResponse { error_code: code.number(), error_message: Some(message), ..Default::default() }
 }
 
-fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool) -> DescribedMirror {
+fn described(server: &Server, image: &Image, mirror: &Mirror, has_partitions: bool) -> DescribedMirror {
     DescribedMirror {
         name: mirror.name.clone(),
         id: mirror.uuid(),
@@ -46,14 +46,14 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
         topics: image
             .mirrors
             .topics_of(&mirror.name)
-            .map(|mirrored| described_topic(shell, image, mirror, mirrored, has_partitions))
+            .map(|mirrored| described_topic(server, image, mirror, mirrored, has_partitions))
             .collect(),
-        findings: shell.mirrors.findings_of(mirror.uuid()).into_iter().map(finding).collect(),
+        findings: server.mirrors().findings_of(mirror.uuid()).into_iter().map(finding).collect(),
     }
 }
 
 fn described_topic(
-    shell: &Shell,
+    server: &Server,
     image: &Image,
     mirror: &Mirror,
     topic: &MirroredTopic,
@@ -61,7 +61,7 @@ fn described_topic(
 ) -> response::MirroredTopic {
     let phase = if mirror.is_paused && topic.is_copied() { Phase::Paused } else { topic.phase() };
     let partitions =
-        if has_partitions && topic.is_copied() { shell.mirrors.progress.partitions(topic.uuid()) } else { Vec::new() };
+        if has_partitions && topic.is_copied() { server.mirrors().partitions_of(topic.uuid()) } else { Vec::new() };
     response::MirroredTopic {
         name: topic.name.clone(),
         state: phase.name().to_owned(),

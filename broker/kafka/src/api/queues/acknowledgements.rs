@@ -65,7 +65,7 @@ pub(super) async fn leader_for(
     if !has_moved {
         return None;
     }
-    let leader = new_leader(&context.shell, "", topic_id, partition, until).await;
+    let leader = new_leader(&context.server, "", topic_id, partition, until).await;
     Some(leader.map_or((-1, -1), |leader| (leader.node_id, leader.epoch.0)))
 }
 

@@ -54,7 +54,7 @@ fn open(
             format!("{} has no partition {partition}", topic.name),
         ));
     }
-    let queue = Queue::open(&rights.context.shell.queues, group, topic_id, partition, origin)?;
+    let queue = Queue::open(rights.context.server.data().queues(), group, topic_id, partition, origin)?;
     Ok(queue.for_user(rights.context.session.user()))
 }
 
@@ -70,7 +70,7 @@ fn readable_topic<'a>(rights: &Rights<'a>, topic_id: Uuid) -> Result<&'a Topic, 
 
 /// Returns a share group's record lock duration in milliseconds.
 fn lock_ms(context: &RequestContext, group: &str) -> i32 {
-    let cluster = context.shell.node.cluster();
+    let cluster = context.server.node().cluster();
     let own = cluster.image.settings(ResourceType::Group, group);
     i32::try_from(cluster.group_config.share.for_group(own).lock_ms).unwrap_or(i32::MAX)
 }

@@ -40,9 +40,9 @@ async fn receive(
     context: &RequestContext,
     request: &ReceiveRecordsRequest,
 ) -> Result<ReceiveRecordsResponse, QueueError> {
-    let shell = &context.shell;
+    let server = &context.server;
     let group = request.group_id.as_str();
-    let image = shell.image();
+    let image = server.image();
     check_group(&context.rights(&image), Some(group))?;
 
     let lock = if request.lock_ms == 0 { LockTime::OfGroup } else { lock_time(request.lock_ms.into())? };
@@ -60,7 +60,7 @@ async fn receive(
     };
 
     if image.topic(OFFSETS_TOPIC).is_none() {
-        create_topic(shell, OFFSETS_TOPIC).await;
+        create_topic(server, OFFSETS_TOPIC).await;
     }
 
     let mut partitions: Vec<PartitionId> = Vec::new();
@@ -77,7 +77,7 @@ async fn receive(
         group,
         origin: Origin::of_receive(&image),
         partitions,
-        holder: shell.queues.new_holder(),
+        holder: server.data().queues().new_holder(),
         limits,
         min_bytes: 0,
         max_wait: Duration::from_millis(wait_ms),

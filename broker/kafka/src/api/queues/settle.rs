@@ -50,7 +50,7 @@ async fn settle(
     context: &RequestContext,
     request: &SettleRecordsRequest,
 ) -> Result<Vec<Result<(), QueueError>>, QueueError> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let group = request.group_id.as_str();
     let rights = context.rights(&image);
     check_group(&rights, Some(group))?;
@@ -109,7 +109,7 @@ async fn settle(
 
 fn audit(context: &RequestContext, group: &str, detail: String) {
     let event = context.requester().event(EventKind::Change).with("resource", format!("group:{group}"));
-    context.shell.audit.record(event.with("detail", detail).with_outcome(None::<&str>));
+    context.server.security().audit().record(event.with("detail", detail).with_outcome(None::<&str>));
 }
 
 /// Returns whether the client acts as a group member or for a subscription. Only a user who may change a subscription

@@ -31,15 +31,15 @@ pub(crate) fn handle(context: &RequestContext, request: ShareAcknowledgeRequest,
 }
 
 fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<(Acknowledgements, i32), QueueError> {
-    let shell = &context.shell;
+    let server = &context.server;
     let epoch = request.share_session_epoch;
-    let image = shell.image();
+    let image = server.image();
     let rights = context.rights(&image);
     let member = check_member(&rights, request.group_id.as_deref(), request.member_id.as_deref())?;
     if epoch == 0 {
         return Err(session_error(ErrorCode::InvalidShareSessionEpoch));
     }
-    let session = shell.queues.sessions.resume(member, epoch).map_err(session_error)?;
+    let session = server.data().queues().sessions.resume(member, epoch).map_err(session_error)?;
 
     let named = request.topics.into_iter().flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {
@@ -53,7 +53,7 @@ fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<
     });
     let acknowledgements = Acknowledgements::submit(&rights, &session, named, request.is_renew_ack);
     if epoch == -1 {
-        shell.queues.sessions.close(&shell.queues, &session);
+        server.data().queues().sessions.close(server.data().queues(), &session);
     }
     Ok((acknowledgements, lock_ms(context, &session.group)))
 }

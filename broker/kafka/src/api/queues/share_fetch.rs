@@ -66,9 +66,9 @@ pub(crate) fn handle(context: &RequestContext, mut request: ShareFetchRequest, _
 
 /// Checks a request, finds its session, and submits its acknowledgements.
 fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fetch, QueueError> {
-    let shell = &context.shell;
+    let server = &context.server;
     let epoch = request.share_session_epoch;
-    let image = shell.image();
+    let image = server.image();
     let rights = context.rights(&image);
     let member = check_member(&rights, request.group_id.as_deref(), request.member_id.as_deref())?;
     let amounts = [request.max_wait_ms, request.min_bytes, request.max_bytes, request.max_records];
@@ -98,8 +98,8 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
         0 if !acknowledged.is_empty() => {
             return Err(invalid("a request that opens a share session cannot acknowledge records"));
         }
-        0 => shell.queues.sessions.open(&shell.queues, member, context.client.connection.number),
-        _ => shell.queues.sessions.resume(member, epoch),
+        0 => server.data().queues().sessions.open(server.data().queues(), member, context.client.connection.number),
+        _ => server.data().queues().sessions.resume(member, epoch),
     };
     let session = session.map_err(session_error)?;
 
@@ -116,7 +116,7 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     let is_last = epoch == -1;
     if is_last {
         // This releases the session's locks, so the acknowledgements were submitted first.
-        shell.queues.sessions.close(&shell.queues, &session);
+        server.data().queues().sessions.close(server.data().queues(), &session);
     }
     if is_last || request.is_renew_ack {
         added.clear();

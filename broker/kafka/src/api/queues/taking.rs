@@ -63,9 +63,9 @@ impl Taking<'_> {
         }
 
         loop {
-            let shell = &self.context.shell;
-            let watch =
-                (self.partitions.len() > QUEUE_LOOKS).then(|| shell.queues.watches.of(&shell.queues, self.group));
+            let server = &self.context.server;
+            let watch = (self.partitions.len() > QUEUE_LOOKS)
+                .then(|| server.data().queues().watches.of(server.data().queues(), self.group));
             let news = watch.as_deref().map(Watch::news);
             let takings = self.take_once(watch.as_deref()).await?;
 
@@ -100,11 +100,11 @@ impl Taking<'_> {
     async fn take_once(&self, watch: Option<&Watch>) -> Result<Takings, QueueError> {
         let context = self.context;
         let mut takings = Takings::default();
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
         check_group(&rights, Some(self.group))?;
         let allowed_bytes = match context.fetch_allowance() {
-            Ok(bytes) => bytes.min(QUEUE_RESPONSE_BYTES).min(context.shell.config.fetch_max_bytes),
+            Ok(bytes) => bytes.min(QUEUE_RESPONSE_BYTES).min(context.server.config().fetch_max_bytes),
             Err(throttle_time_ms) => return Ok(Takings { throttle_time_ms, ..takings }),
         };
 
@@ -121,7 +121,7 @@ impl Taking<'_> {
                     // Others can use the memory while this request waits.
                     context.count_response(0);
                 }
-                context.shell.queues.wait_for_next_looks(context.caller_id(self.group)).await;
+                context.server.data().queues().wait_for_next_looks(context.caller_id(self.group)).await;
             }
 
             let result = match open(&rights, self.group, partition, self.origin) {
@@ -159,7 +159,7 @@ impl Taking<'_> {
                 _ => partitions.extend(of_topic),
             }
         }
-        let rotation = self.context.shell.queues.next_rotation() % partitions.len().max(1);
+        let rotation = self.context.server.data().queues().next_rotation() % partitions.len().max(1);
         partitions.rotate_left(rotation);
         partitions
     }
@@ -203,7 +203,7 @@ impl Taking<'_> {
 
     /// Waits until the queues have `min_bytes` together, or one of them fails.
     async fn wait_for_bytes(&self) {
-        let image = self.context.shell.image();
+        let image = self.context.server.image();
         let rights = self.context.rights(&image);
         let mut missing = self.min_bytes.min(self.limits.max_bytes).min(QUEUE_RESPONSE_BYTES);
         let mut queues = Vec::new();

@@ -34,7 +34,7 @@ impl CommitDeadline {
             return Some(reply);
         }
 
-        let image = context.shell.image();
+        let image = context.server.image();
         let topic = image.topic_by_id(id).or_else(|| image.topic(name))?;
         let partition = image.partition(topic.id, partition)?;
         if partition.replicas.len() + partition.leaving.len() > 1 {

@@ -21,7 +21,7 @@ use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, actions: &mut Actions) -> Answer {
     let deadline = CommitDeadline::after(request_timeout(request.timeout_ms));
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let named = request.topics.into_iter().flat_map(|topic| {
         let name = topic.name;
@@ -62,7 +62,7 @@ pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, ac
             }
             results.push(DeleteRecordsTopicResult { name, partitions });
         }
-        owned_context.shell.notifiers.retention.notify();
+        owned_context.server.cluster().notifiers().retention.notify();
         DeleteRecordsResponse { topics: results, ..DeleteRecordsResponse::default() }
     })
 }
@@ -84,7 +84,7 @@ fn submit(
     // Acknowledged records are committed before this request is.
     let high_watermark = serving.view.high_watermark.max(replica.acknowledged_end());
     let request = data::Request::DeleteRecords { before, high_watermark };
-    Ok(replica.submit(request, rights.context.shell.clock(), actions))
+    Ok(replica.submit(request, rights.context.server.clock(), actions))
 }
 
 fn new_log_start(reply: Result<data::Reply, ReplicaError>) -> Result<Offset, ErrorCode> {

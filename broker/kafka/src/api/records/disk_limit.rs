@@ -5,25 +5,25 @@ use std::sync::Arc;
 use bytes::Bytes;
 use highwater_core::data::{DataMachine, Objection};
 use highwater_core::queue::MAX_HEADERS;
+use highwater_features::server::Server;
 use highwater_node::{DiskReservation, Replica};
 use highwater_protocol::records::batch::{Batch, BatchHeader};
 use highwater_protocol::records::record::records;
 use highwater_services::prefix_limits::{DiskClaim, NoDisk};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::batch::INFLATED_HERE;
 
 pub(super) async fn reserve(
-    shell: &Shell,
+    server: &Server,
     replica: &Arc<Replica<DataMachine>>,
     header: BatchHeader,
     batch: &[u8],
     deadline: Instant,
 ) -> Result<Vec<DiskReservation>, Objection> {
     let config = replica.config();
-    let mut claim = DiskClaim::new(&shell.image(), replica.key(), &config, batch.len());
-    if let Some(reservations) = claim.reserve_at_once(shell) {
+    let mut claim = DiskClaim::new(&server.image(), replica.key(), &config, batch.len());
+    if let Some(reservations) = claim.reserve_at_once(server.cluster()) {
         return Ok(reservations);
     }
 
@@ -35,7 +35,7 @@ pub(super) async fn reserve(
     } else {
         "trim topics, lower their retention"
     };
-    claim.reserve(shell, deadline).await.map_err(|refusal| match refusal {
+    claim.reserve(server, deadline).await.map_err(|refusal| match refusal {
         NoDisk::FreeSpace(reason) => {
             Objection::PrefixFull(format!("{reason}: {advice}, delete topics, or ask an administrator for more"))
         }

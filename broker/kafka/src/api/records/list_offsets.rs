@@ -57,7 +57,7 @@ enum OffsetLookup {
 
 pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut partitions = Vec::new();
     for (topic, requested) in requested_partitions(&request) {
@@ -70,7 +70,7 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
     let timeout_ms = u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0);
     let deadline = timeout_ms.map(|ms| Instant::now() + Duration::from_millis(ms));
     context.respond_later(async move {
-        let reads = &owned_context.shell.reads;
+        let reads = owned_context.server.data().reads();
         if request.replica_id != DEBUGGING {
             // With too low an end, a consumer would start again from the beginning.
             reads.confirm_leadership(&partitions).await;
@@ -86,7 +86,7 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
 
 /// Returns a lookup for each requested partition.
 fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result<OffsetLookup, ErrorCode>> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut mentions: BTreeMap<(&str, i32), usize> = BTreeMap::new();
     for (topic, partition) in requested_partitions(request) {
@@ -130,7 +130,7 @@ async fn search_in_time(
 }
 
 async fn search(context: &RequestContext, lookup: OffsetLookup) -> Result<FoundOffset, ErrorCode> {
-    let reads = &context.shell.reads;
+    let reads = context.server.data().reads();
     let found = match lookup {
         OffsetLookup::Known(found) => return Ok(found),
         OffsetLookup::Search(partition, offsets, Some(timestamp)) => {

@@ -15,7 +15,7 @@ use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     // The end of a past epoch no longer changes, because later entries are committed, so it needs no confirmation.
     // librdkafka needs this answer fast: if it fetches more records in the meantime, it compares the end with its new
@@ -33,7 +33,7 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
 
     context.respond_later(async move {
         // With too low an end, a consumer would believe that records it has read were truncated.
-        owned_context.shell.reads.confirm_leadership(&growing).await;
+        owned_context.server.data().reads().confirm_leadership(&growing).await;
         let topics = request.topics.iter().map(|topic| OffsetForLeaderTopicResult {
             topic: topic.topic.clone(),
             partitions: topic
@@ -64,7 +64,7 @@ fn end(
     topic: &str,
     wanted: &OffsetForLeaderPartition,
 ) -> Result<Option<(i32, i64)>, ErrorCode> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let partition = context.rights(&image).partition(Operation::Describe, topic, Uuid::nil(), wanted.partition)?;
     let serving = partition.serving().ok_or_else(|| not_serving_code(partition.as_ref()))?;
     if wanted.current_leader_epoch != -1 && wanted.current_leader_epoch < serving.epoch.0 {

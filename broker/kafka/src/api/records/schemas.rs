@@ -9,8 +9,8 @@ use highwater_core::controller::registry::Code;
 use highwater_core::data::Objection;
 use highwater_features::registry::validation::{Failure, validate};
 use highwater_features::registry::{Reader, catch_up};
+use highwater_features::server::Server;
 use highwater_protocol::records::batch::{BatchHeader, RecordsError};
-use highwater_services::shell::Shell;
 
 use super::batch::INFLATED_HERE;
 use crate::api::request::RequestContext;
@@ -20,10 +20,12 @@ use crate::api::request::RequestContext;
 const FIRST_LIMIT: usize = 16 << 20;
 
 /// Whether a batch passes schema validation without slow work, such as parsing a schema.
-pub(super) fn passes_at_once(shell: &Shell, topic: &str, config: &TopicConfig, batch: (&BatchHeader, &[u8])) -> bool {
+pub(super) fn passes_at_once(server: &Server, topic: &str, config: &TopicConfig, batch: (&BatchHeader, &[u8])) -> bool {
     let rules = &config.schemas;
     let limit = config.max_decompressed_bytes.min(INFLATED_HERE);
-    !rules.key.needs_parsing() && !rules.value.needs_parsing() && validate(shell, topic, rules, batch, limit).is_ok()
+    !rules.key.needs_parsing()
+        && !rules.value.needs_parsing()
+        && validate(server.schemas(), topic, rules, batch, limit).is_ok()
 }
 
 /// Validates the batches of one request.
@@ -49,12 +51,12 @@ impl<'a> Validator<'a> {
         let mut limit = config.max_decompressed_bytes.min(FIRST_LIMIT);
         let caller_id = self.context.caller_id(topic);
         loop {
-            let shell = Arc::clone(&self.context.shell);
+            let server = Arc::clone(&self.context.server);
             let topic = Arc::clone(topic);
             let own_config = Arc::clone(config);
             let lent = std::mem::take(batch);
-            let validating = self.context.shell.heavy.run(caller_id, limit, move || {
-                let verdict = validate(&shell, &topic, &own_config.schemas, (&header, &lent), limit);
+            let validating = self.context.server.limits().heavy().run(caller_id, limit, move || {
+                let verdict = validate(server.schemas(), &topic, &own_config.schemas, (&header, &lent), limit);
                 (verdict, lent)
             });
             // A panic there closes the connection, as it does on this thread.
@@ -68,14 +70,14 @@ impl<'a> Validator<'a> {
                 }
                 Err(Failure::Batch(error)) => return Err(error),
                 Err(Failure::Record { may_be_new: true, .. }) if self.is_current.is_none() => {
-                    self.is_current = Some(catch_up(&self.context.shell).await);
+                    self.is_current = Some(catch_up(self.context.server.cluster()).await);
                 }
                 Err(Failure::Record { may_be_new: true, .. }) if self.is_current == Some(false) => {
                     return Ok(Some(Objection::SchemaUnavailable));
                 }
                 Err(Failure::Record { position, mut message, id, .. }) => {
                     // The reason names types and fields.
-                    let reader = Reader::new(&self.context.shell, &self.context.session, "");
+                    let reader = Reader::new(self.context.server.schemas(), &self.context.session, "");
                     if let Some(id) = id
                         && let Err(denial) = reader.schema(&config.schemas.context, id)
                         && denial.code == Code::Denied

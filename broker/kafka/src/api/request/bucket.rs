@@ -4,9 +4,9 @@ use highwater_bucket::url::BucketUrl;
 use highwater_core::config::declared::tiering::{REMOTE_BUCKET, REMOTE_REGION};
 use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
 use highwater_core::controller::image::{Image, ResourceType};
+use highwater_features::server::Server;
 use highwater_services::base::actions::Actions;
 use highwater_services::bucket::{Buckets, Choice};
-use highwater_services::shell::Shell;
 
 use super::{Answer, RequestContext};
 use crate::api::limits::BUCKET_TEST_WAIT;
@@ -84,13 +84,11 @@ impl BucketTest {
         let Some(choice) = self.choice else { return handle(context, Rejected::default(), actions) };
         let context = context.clone();
         Answer::Preparing(Box::pin(async move {
-            let rejected = match check(&context.shell, &choice).await {
+            let rejected = match check(&context.server, &choice).await {
                 Ok(()) => Rejected::default(),
                 Err(cause) => Rejected { resources: self.resources, cause },
             };
-            let mut actions = Actions::default();
-            let answer = handle(&context, rejected, &mut actions);
-            actions.run(&context.shell.notifiers);
+            let answer = context.server.cluster().act(|actions| handle(&context, rejected, actions));
             answer
         }))
     }
@@ -107,12 +105,12 @@ impl Rejected {
     }
 }
 
-async fn check(shell: &Shell, choice: &Choice) -> Result<(), String> {
-    let buckets = &shell.buckets;
+async fn check(server: &Server, choice: &Choice) -> Result<(), String> {
+    let buckets = server.data().buckets();
     test_in_time(buckets, choice).await.map_err(|cause| format!("the bucket does not work: {cause}"))?;
 
     let present = buckets.choice();
-    let image = shell.image();
+    let image = server.image();
     let Some(topic) = image.tiered_topics().next() else { return Ok(()) };
     // Any bucket may take the place of one that is lost. The nodes use it only after a take-over, unless it is a copy.
     if choice.url == present.url || has_owner(buckets, choice).await || !has_owner(buckets, &present).await {

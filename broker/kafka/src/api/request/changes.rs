@@ -92,7 +92,7 @@ impl<R: ChangeRequest> ChangeReport<R> {
 
 fn record(context: &RequestContext, change: Change) {
     if change.code.is_none_or(|code| code == 0) {
-        context.shell.events.record(node_event(context, &change));
+        context.server.telemetry().events().record(node_event(context, &change));
     }
     let Change { resource, detail, code } = change;
     let event = context.requester().event(EventKind::Change).with("resource", resource).with("detail", detail);
@@ -103,7 +103,7 @@ fn record(context: &RequestContext, change: Change) {
         Some(code) => event.with_outcome(Some(code)),
         None => event.with("outcome", UNKNOWN_OUTCOME),
     };
-    context.shell.audit.record(event);
+    context.server.security().audit().record(event);
 }
 
 fn node_event(context: &RequestContext, change: &Change) -> Event {

@@ -12,6 +12,7 @@ use futures_util::FutureExt as _;
 use highwater_core::controller::image::{Broker, Listener};
 use highwater_core::controller::security::acls::Viewer;
 use highwater_core::group::ClientDigest;
+use highwater_features::server::Server;
 use highwater_node::FirstFetches;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -25,7 +26,6 @@ use highwater_services::base::sharing::{CallerId, Permit};
 use highwater_services::config::listeners::other_name;
 use highwater_services::security::Session;
 use highwater_services::security::access::Requester;
-use highwater_services::shell::{RemoteClient, Shell};
 use highwater_storage::reader::Slice;
 use parking_lot::Mutex;
 
@@ -34,6 +34,7 @@ use super::response::Response;
 use super::rights::RightsChecked;
 use super::route::{ApiRoute, Needs};
 use crate::api::limits::LEAST_RESPONSE_BYTES;
+use crate::api::request::remote_client::RemoteClient;
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {
@@ -56,7 +57,7 @@ pub(crate) enum Answer {
 pub(crate) struct RequestContext(Arc<RequestParts>);
 
 pub(crate) struct RequestParts {
-    pub(crate) shell: Arc<Shell>,
+    pub(crate) server: Arc<Server>,
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
     /// The client's id, as configured there.
@@ -88,21 +89,22 @@ impl Deref for RequestContext {
 
 impl RequestContext {
     pub(crate) fn new(
-        shell: &Arc<Shell>,
+        server: &Arc<Server>,
         client: RemoteClient,
         session: &Arc<Session>,
         mute: &Arc<Mute>,
         route: &ApiRoute,
         RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
     ) -> Self {
-        let image = shell.image();
-        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(session);
-        let shell = Arc::clone(shell);
+        let image = server.image();
+        let is_limited =
+            server.security().authorizer().has_acls() && !server.security().authorizer().allows_everything(session);
+        let server = Arc::clone(server);
         let session = Arc::clone(session);
         let rights_checked = RightsChecked::not_yet();
         let mute = Arc::clone(mute);
         Self(Arc::new(RequestParts {
-            shell,
+            server,
             version,
             correlation_id,
             client_id,
@@ -125,7 +127,7 @@ impl RequestContext {
 
     /// Returns the user for whom a response is filtered, if ACLs limit what the client may see.
     pub(crate) fn viewer(&self) -> Option<Viewer> {
-        self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
+        self.is_limited.then(|| self.server.security().authorizer().viewer(&self.session))
     }
 
     pub(crate) fn requester(&self) -> Requester<'_> {
@@ -154,7 +156,7 @@ impl RequestContext {
     /// runs when its response is the next to be written.
     pub(crate) async fn reserve_response(&self, bytes: usize) {
         if bytes > READ_BYTES && self.response_memory.lock().is_none() {
-            let memory = self.shell.budget.responses.take(self.response_caller_id(), bytes).await;
+            let memory = self.server.limits().budget().responses.take(self.response_caller_id(), bytes).await;
             *self.response_memory.lock() = Some(memory);
         }
     }
@@ -177,7 +179,9 @@ impl RequestContext {
         if bytes <= READ_BYTES {
             *memory = None;
         } else {
-            memory.get_or_insert_with(|| self.shell.budget.responses.empty(self.response_caller_id())).resize(bytes);
+            memory
+                .get_or_insert_with(|| self.server.limits().budget().responses.empty(self.response_caller_id()))
+                .resize(bytes);
         }
     }
 
@@ -197,7 +201,7 @@ impl RequestContext {
     /// Returns the listener at which this client reaches a broker: the one with the same name as the listener that the
     /// client connected to. Brokers without it are hidden from the client.
     pub(crate) fn listener<'a>(&self, broker: &'a Broker) -> Option<Cow<'a, Listener>> {
-        let name = &self.shell.config.listeners[self.client.listener].name;
+        let name = &self.server.config().listeners[self.client.listener].name;
         let named = |name: &str| broker.listeners.iter().find(|listener| listener.name == name);
         let listener = named(name).or_else(|| named(other_name(name)?))?;
         Some(match self.client.reached_at {
@@ -236,7 +240,7 @@ impl RequestContext {
         let context = self.clone();
         let started = Instant::now();
         Answer::Preparing(Box::pin(body.map(move |body| {
-            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            context.server.telemetry().metrics().record_response(M::KEY, started.elapsed());
             body.map_or(Answer::Reconnect, |body| context.respond(&body))
         })))
     }
@@ -249,7 +253,7 @@ impl RequestContext {
         let started = Instant::now();
         // An async block would need room for `body` twice.
         body.map(move |body| {
-            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            context.server.telemetry().metrics().record_response(M::KEY, started.elapsed());
             context.encode(&body, Vec::new())
         })
     }
@@ -263,7 +267,7 @@ impl RequestContext {
         let context = self.clone();
         Answer::Exclusive(Box::pin(async move {
             let build_response = |memory| context.encode_counted(&body(&context), memory);
-            context.shell.broad_requests.run(context.response_caller_id(), build_response).await
+            context.server.limits().broad_requests().run(context.response_caller_id(), build_response).await
         }))
     }
 
@@ -276,8 +280,13 @@ impl RequestContext {
         let started = Instant::now();
         Answer::Exclusive(Box::pin(async move {
             let build_response = |memory| body.map(|body| context.encode_counted(&body, memory));
-            let response = context.shell.broad_requests.run_listing(context.response_caller_id(), build_response).await;
-            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            let response = context
+                .server
+                .limits()
+                .broad_requests()
+                .run_listing(context.response_caller_id(), build_response)
+                .await;
+            context.server.telemetry().metrics().record_response(M::KEY, started.elapsed());
             response
         }))
     }
@@ -299,7 +308,8 @@ impl RequestContext {
         Answer::Exclusive(Box::pin(async move {
             let encode_whole = || concatenated(&context.encode(&body(&context), Vec::new()).chunks);
             let caller_id = context.response_caller_id();
-            let (mut shared, memory) = context.shell.broad_requests.run_shared(caller_id, question, encode_whole).await;
+            let (mut shared, memory) =
+                context.server.limits().broad_requests().run_shared(caller_id, question, encode_whole).await;
 
             // Only the correlation id differs between the clients.
             let mut start = BytesMut::from(&shared.split_to(LENGTH_BYTES)[..]);

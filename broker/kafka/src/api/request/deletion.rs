@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use highwater_core::config::declared::broker::DELETE_TOPIC_ENABLE;
 use highwater_core::controller::requests;
 use highwater_features::backup::{back_up_last, gets_last_backup};
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::delete_topics_response::DeletableTopicResult;
@@ -15,7 +16,6 @@ use highwater_protocol::message::{DeleteTopicsRequest, DeleteTopicsResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::CONTROLLER_WAIT;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use super::RequestContext;
@@ -48,16 +48,16 @@ pub(crate) fn begin(
     last_backup: LastBackup,
     actions: &mut Actions,
 ) -> Deletion {
-    let shell = &context.shell;
+    let server = &context.server;
     let denied = take_undeletable(context, &mut request);
     let all = named_topics(&request);
-    if !shell.node.setting(DELETE_TOPIC_ENABLE) {
+    if !server.node().setting(DELETE_TOPIC_ENABLE) {
         return Deletion::Rejected(all_rejected(all, ErrorCode::TopicDeletionDisabled, denied));
     }
     if !has_time(request.timeout_ms) {
         return Deletion::Rejected(all_rejected(all, ErrorCode::RequestTimedOut, denied));
     }
-    let image = shell.image();
+    let image = server.image();
     let deleted = all.iter().filter_map(|(name, id)| match name {
         Some(name) => image.topic(name),
         None => image.topic_by_id(*id),
@@ -67,18 +67,19 @@ pub(crate) fn begin(
         let response = all_rejected(all, ErrorCode::ThrottlingQuotaExceeded, denied);
         return Deletion::Rejected(DeleteTopicsResponse { throttle_time_ms, ..response });
     }
-    let backed_up = deleted.filter(|topic| last_backup == LastBackup::Make && gets_last_backup(shell, &topic.name));
+    let backed_up =
+        deleted.filter(|topic| last_backup == LastBackup::Make && gets_last_backup(server.backups(), &topic.name));
     let backed_up: BTreeSet<Uuid> = backed_up.map(|topic| topic.id).collect();
     let within = request_timeout(request.timeout_ms);
     if backed_up.is_empty() {
-        return Deletion::Submitted(submit(shell, request, within, all, denied, actions));
+        return Deletion::Submitted(submit(server, request, within, all, denied, actions));
     }
 
-    let shell = Arc::clone(shell);
+    let server = Arc::clone(server);
     // A cause may name the bucket, its server or a path.
     let sees_causes = context.rights(&image).may(Operation::Describe, Resource::Cluster);
     Deletion::BackingUp(Box::pin(async move {
-        let failures = back_up_last(&shell, backed_up, within / 2).await;
+        let failures = back_up_last(server.backups(), backed_up, within / 2).await;
         let mut results = denied;
         for (topic_id, reason) in &failures {
             let Some(name) = image.topic_by_id(*topic_id).map(|topic| &topic.name) else { continue };
@@ -92,11 +93,11 @@ pub(crate) fn begin(
             return DeleteTopicsResponse { responses: results, ..DeleteTopicsResponse::default() };
         }
 
-        let mut actions = Actions::default();
         // Later, the topics would take records again. After an error they stay closed until then, because the
         // controller may still delete them.
-        let response = submit(&shell, request, (within / 2).min(CONTROLLER_WAIT), all, results, &mut actions);
-        actions.run(&shell.notifiers);
+        let response = server
+            .cluster()
+            .act(|actions| submit(&server, request, (within / 2).min(CONTROLLER_WAIT), all, results, actions));
         response.await
     }))
 }
@@ -132,21 +133,21 @@ fn advice(name: &str) -> String {
 }
 
 fn submit(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: DeleteTopicsRequest,
     within: Duration,
     all: Vec<(Option<String>, Uuid)>,
     denied: Vec<DeletableTopicResult>,
     actions: &mut Actions,
 ) -> BoxFuture<'static, DeleteTopicsResponse> {
-    let reply = shell.ask_controller(requests::DeleteTopics(request), within, actions);
-    let shell = Arc::clone(shell);
+    let reply = server.cluster().ask_controller(requests::DeleteTopics(request), within, actions);
+    let server = Arc::clone(server);
     Box::pin(async move {
         let mut response = match reply.await {
             Ok(response) => response,
             Err(error) => delete_topics_failed(all, controller_error_code(&error)),
         };
-        shell.notifiers.reconciler.notify();
+        server.cluster().notifiers().reconciler.notify();
         response.responses.extend(denied);
         response
     })
@@ -155,7 +156,7 @@ fn submit(
 /// Removes the topics that the client may not delete, and returns the responses for them. They reveal neither whether a
 /// name exists nor which name an id has, unless the client may see the topic.
 fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest) -> Vec<DeletableTopicResult> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     if rights.may(Operation::Delete, Resource::Cluster) {
         return Vec::new();

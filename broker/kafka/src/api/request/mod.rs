@@ -7,6 +7,7 @@ pub(crate) mod deletion;
 pub(crate) mod errors;
 pub(crate) mod mute;
 mod owner;
+pub(crate) mod remote_client;
 pub(crate) mod response;
 pub(crate) mod rights;
 pub(crate) mod route;

@@ -26,8 +26,8 @@ impl RequestContext {
         self.require(operation, resource).map_err(|code| Rejection::new(code, denial()))?;
 
         let owner = Session::of_owner(&self.as_owner());
-        let message = match self.shell.authorizer.decide(
-            &self.shell.image(),
+        let message = match self.server.security().authorizer().decide(
+            &self.server.image(),
             &owner,
             operation,
             resource.kind(),

@@ -87,10 +87,10 @@ impl RequestContext {
     /// Checks that the client has a permission. A denial for a resource that the client named is logged.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         self.rights_checked.note();
-        if !self.is_limited && !self.shell.config.security.reports_only {
+        if !self.is_limited && !self.server.config().security.reports_only {
             return Ok(());
         }
-        self.rights(&self.shell.image()).require(operation, resource)
+        self.rights(&self.server.image()).require(operation, resource)
     }
 }
 
@@ -98,8 +98,14 @@ impl<'a> Rights<'a> {
     /// Checks that the client has a permission. A denial for a resource that the client named is logged.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         self.check_listed(operation, resource);
-        let shell = &self.context.shell;
-        self.context.requester().require(&shell.authorizer, &shell.audit, self.image, operation, resource)
+        let server = &self.context.server;
+        self.context.requester().require(
+            server.security().authorizer(),
+            server.security().audit(),
+            self.image,
+            operation,
+            resource,
+        )
     }
 
     /// Whether the client may do this with a resource that it did not name, as in a listing. A denial is not audited.
@@ -110,8 +116,9 @@ impl<'a> Rights<'a> {
 
     /// Whether the client may perform an operation on at least one topic, existing or not.
     pub(crate) fn may_with_any_topic(&self, operation: Operation) -> bool {
-        let RequestParts { shell, session, .. } = &**self.context;
-        !self.context.is_limited || shell.authorizer.allows_any(self.image, session, operation, ResourceType::Topic)
+        let RequestParts { server, session, .. } = &**self.context;
+        !self.context.is_limited
+            || server.security().authorizer().allows_any(self.image, session, operation, ResourceType::Topic)
     }
 
     /// Returns the operations that the client may do with a resource, one bit for each of Kafka's. There are none if the
@@ -171,7 +178,7 @@ impl<'a> Rights<'a> {
             self.require(operation, Resource::Topic(&topic.name))?;
             topic
         };
-        Ok(AllowedTopic { node: &self.context.shell.node, topic })
+        Ok(AllowedTopic { node: self.context.server.node(), topic })
     }
 
     fn check_listed(&self, operation: Operation, resource: Resource<'_>) {
@@ -184,10 +191,10 @@ impl<'a> Rights<'a> {
     }
 
     fn decide(&self, operation: Operation, resource: Resource<'_>) -> Access {
-        let RequestParts { shell, session, is_limited, .. } = &**self.context;
+        let RequestParts { server, session, is_limited, .. } = &**self.context;
         if !is_limited {
             return Access::Allowed;
         }
-        shell.authorizer.decide(self.image, session, operation, resource.kind(), resource.name())
+        server.security().authorizer().decide(self.image, session, operation, resource.kind(), resource.name())
     }
 }

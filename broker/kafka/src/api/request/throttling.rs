@@ -81,7 +81,7 @@ impl RequestContext {
         }
         let wait = wait.min(longest_mute(key));
         self.mute.extend(wait);
-        self.shell.metrics.count_throttled(key, wait);
+        self.server.telemetry().metrics().count_throttled(key, wait);
         milliseconds(wait)
     }
 
@@ -90,11 +90,9 @@ impl RequestContext {
         if !self.has_quotas {
             return None;
         }
-        let shell = &self.shell;
+        let server = &self.server;
         let client = (self.session.user(), self.client_id.as_deref().unwrap_or_default());
-        let image = shell.image();
-        let (wait, rate) =
-            shell.meters.charge_client(&image.security.quotas, client, key, used, shell.clocks.uptime())?;
+        let (wait, rate) = server.limits().charge_client(client, key, used)?;
         Some(QuotaStanding { wait, rate })
     }
 }

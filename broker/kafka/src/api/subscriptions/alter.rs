@@ -8,6 +8,7 @@ use highwater_core::controller::subscriptions::{
 };
 use highwater_core::controller::{Request, requests};
 use highwater_core::typed_request::TypedRequest;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
@@ -16,7 +17,6 @@ use highwater_protocol::subscription::SubscriptionOperation;
 use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::{Rejection, creation};
@@ -61,7 +61,7 @@ async fn operate(
     let invalid = |message| Rejection::new(ErrorCode::InvalidRequest, message);
     let operation = SubscriptionOperation::from_number(request.operation)
         .ok_or_else(|| invalid(format!("unknown operation {}: upgrade the nodes", request.operation)))?;
-    let image = context.shell.image();
+    let image = context.server.image();
     let stored = || image.subscription(&request.name).ok_or_else(|| not_found(&request.name));
 
     let mut response = AlterSubscriptionsResponse::default();
@@ -82,7 +82,7 @@ async fn operate(
         Delete => requests::DeleteSubscription { name: request.name.clone(), id: stored()?.id }.erase(),
     };
     if !request.validate_only {
-        ask_controller(&context.shell, change).await?;
+        ask_controller(&context.server, change).await?;
     }
     Ok(response)
 }
@@ -93,19 +93,19 @@ async fn edit(
     request: &AlterSubscriptionsRequest,
     creates: bool,
 ) -> Result<Edited, Rejection> {
-    let shell = &context.shell;
+    let server = &context.server;
     let name = &request.name;
     context.require_as_owner(Operation::Read, Resource::Group(name))?;
-    let image = shell.image();
+    let image = server.image();
     subscriptions::check_level(&image)?;
 
     let mut key = [0; SECRET_BYTES];
     getrandom::fill(&mut key).expect("the operating system gives random numbers");
     let owner = context.as_owner();
-    let edit = Edit { settings: &request.settings, owner, key, now_ms: shell.clock().best_guess().0 };
+    let edit = Edit { settings: &request.settings, owner, key, now_ms: server.clock().best_guess().0 };
     let old = image.subscription(name);
     let mut edited = match old {
-        _ if creates => edit.create(&image, name, shell.node.random_id())?,
+        _ if creates => edit.create(&image, name, server.node().random_id())?,
         Some(old) => edit.alter(&image, old)?,
         None => return Err(not_found(name)),
     };
@@ -120,11 +120,16 @@ async fn edit(
         context.require_as_owner(Operation::Write, Resource::Topic(topic))?;
     }
     if edited.changed.iter().any(|name| name == URL || name == SECRET_URL) {
-        shell.endpoints.check(&settings.url).await.map_err(|why| Rejection::new(ErrorCode::PolicyViolation, why))?;
+        server
+            .push()
+            .endpoints()
+            .check(&settings.url)
+            .await
+            .map_err(|why| Rejection::new(ErrorCode::PolicyViolation, why))?;
     }
     subscriptions::check(&image, new)?;
 
-    creation::prepare(shell, new, old, request.validate_only).await?;
+    creation::prepare(server, new, old, request.validate_only).await?;
     Ok(edited)
 }
 
@@ -136,12 +141,10 @@ fn require(context: &RequestContext, operation: Operation, resource: Resource<'_
 }
 
 async fn ask_controller(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     request: impl TypedRequest<Request, Reply = Result<(), Rejection>>,
 ) -> Result<(), Rejection> {
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = server.cluster().act(|actions| server.cluster().ask_controller(request, CONTROLLER_WAIT, actions));
     controller_outcome(reply.await)
 }
 

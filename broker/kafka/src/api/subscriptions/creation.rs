@@ -12,11 +12,11 @@ use highwater_core::controller::image::Topic;
 use highwater_core::controller::subscriptions::{START, Subscription};
 use highwater_core::internal_topics::OFFSETS_TOPIC;
 use highwater_features::mirror::state::position_group;
+use highwater_features::server::Server;
 use highwater_node::coordinator_partition;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::ListGroupsRequest;
 use highwater_services::base::limits::CONTROLLER_WAIT;
-use highwater_services::shell::Shell;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Rejection;
@@ -44,27 +44,27 @@ enum GroupLookup {
 
 /// Checks the name of a new subscription, and resolves the start offsets of the topics that `old` did not have.
 pub(super) async fn prepare(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     new: &mut Subscription,
     old: Option<&Subscription>,
     is_dry_run: bool,
 ) -> Result<(), Rejection> {
-    let image = shell.image();
+    let image = server.image();
     let added = new.topics.iter().filter(|topic| old.is_none_or(|old| !old.topics.contains(topic)));
     let added: Vec<&Arc<Topic>> = added.filter_map(|name| image.topic(name)).collect();
     if old.is_some() && added.is_empty() {
         return Ok(());
     }
 
-    let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().best_guess().0)?;
-    let client = shell.own_client().await.map_err(unavailable)?;
+    let start = parse_start(new.setting(START).expect("it has a default"), server.clock().best_guess().0)?;
+    let client = server.cluster().own_client().await.map_err(unavailable)?;
     let mut mirrored = HashMap::new();
     if old.is_none() && new.setting(START) == Some(MIRRORED) {
         mirrored = in_time("the coordinator of its position", mirrored_position(&client, &new.name)).await?;
     }
 
     if old.is_none() {
-        in_time("the coordinator of its group", check_group(shell, &client, &new.name)).await?;
+        in_time("the coordinator of its group", check_group(server, &client, &new.name)).await?;
     }
     if is_dry_run {
         return Ok(());
@@ -83,7 +83,7 @@ pub(super) async fn prepare(
     }
 
     if image.topic(OFFSETS_TOPIC).is_none() {
-        create_topic(shell, OFFSETS_TOPIC).await;
+        create_topic(server, OFFSETS_TOPIC).await;
     }
     Ok(())
 }
@@ -163,10 +163,10 @@ fn offset_queries(topics: &[&Arc<Topic>], start: StartFrom) -> Vec<(String, i32,
 
 /// Checks that no group has the subscription's name. If one is created after this check, the coordinator keeps the
 /// subscription from using it.
-async fn check_group(shell: &Shell, client: &Client, name: &str) -> Result<(), Rejection> {
+async fn check_group(server: &Server, client: &Client, name: &str) -> Result<(), Rejection> {
     let deadline = Instant::now() + GROUP_REMOVAL_WAIT;
     loop {
-        match look_up_group(shell, client, name).await {
+        match look_up_group(server, client, name).await {
             GroupLookup::Missing => return Ok(()),
             GroupLookup::Exists { group_type } => {
                 // A share group may be that of a subscription that was just deleted.
@@ -184,10 +184,10 @@ async fn check_group(shell: &Shell, client: &Client, name: &str) -> Result<(), R
     }
 }
 
-async fn look_up_group(shell: &Shell, client: &Client, name: &str) -> GroupLookup {
-    let image = shell.image();
+async fn look_up_group(server: &Server, client: &Client, name: &str) -> GroupLookup {
+    let image = server.image();
     let Some(topic) = image.topic(OFFSETS_TOPIC) else { return GroupLookup::Missing };
-    let Some(coordinator) = shell.node.leader(topic.id, coordinator_partition(topic, name)) else {
+    let Some(coordinator) = server.node().leader(topic.id, coordinator_partition(topic, name)) else {
         return GroupLookup::Unavailable;
     };
     let Ok(connection) = BrokerConnection::open(client, coordinator.node_id).await else {

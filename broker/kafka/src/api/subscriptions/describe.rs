@@ -4,6 +4,8 @@
 use highwater_core::controller::subscriptions::{SettingValue, Subscription, not_found};
 use highwater_core::queue::QueueId;
 use highwater_core::rejection::Rejection;
+use highwater_features::push::deliveries::PartitionStatus;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation::Describe;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_subscriptions_response::{
@@ -12,9 +14,7 @@ use highwater_protocol::message::describe_subscriptions_response::{
 use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
 use highwater_protocol::subscription::DeliveryState;
 use highwater_services::base::actions::Actions;
-use highwater_services::feature_state::deliveries::PartitionStatus;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 
 use crate::api::limits::DESCRIBED_SUBSCRIPTIONS;
 use crate::api::request::rights::{Rights, missing_right};
@@ -22,9 +22,9 @@ use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsRequest, _: &mut Actions) -> Answer {
     context.respond_broad(move |context| {
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
-        let leader = request.include_partitions.then_some(&*context.shell);
+        let leader = request.include_partitions.then_some(&*context.server);
         let subscriptions = match request.names {
             Some(names) if names.len() > DESCRIBED_SUBSCRIPTIONS => return too_many(names.len()),
             Some(names) => names.into_iter().map(|name| named(&rights, name, leader)).collect(),
@@ -47,7 +47,7 @@ fn too_many(names: usize) -> DescribeSubscriptionsResponse {
     }
 }
 
-fn named(rights: &Rights<'_>, name: String, leader: Option<&Shell>) -> DescribedSubscription {
+fn named(rights: &Rights<'_>, name: String, leader: Option<&Server>) -> DescribedSubscription {
     let allowed =
         rights.require(Describe, Resource::Group(&name)).map_err(|code| Rejection::new(code, missing_right(Describe)));
     match allowed.and_then(|()| rights.image.subscription(&name).ok_or_else(|| not_found(&name))) {
@@ -61,7 +61,7 @@ fn named(rights: &Rights<'_>, name: String, leader: Option<&Shell>) -> Described
     }
 }
 
-fn described(subscription: &Subscription, leader: Option<&Shell>) -> DescribedSubscription {
+fn described(subscription: &Subscription, leader: Option<&Server>) -> DescribedSubscription {
     let setting =
         |SettingValue { name, value, is_default, is_secret }| DescribedSetting { name, value, is_default, is_secret };
     DescribedSubscription {
@@ -70,25 +70,25 @@ fn described(subscription: &Subscription, leader: Option<&Shell>) -> DescribedSu
         owner: subscription.owner.principal.clone(),
         is_paused: subscription.is_paused,
         settings: subscription.describe().into_iter().map(setting).collect(),
-        partitions: leader.map(|shell| partitions(shell, subscription)).unwrap_or_default(),
+        partitions: leader.map(|server| partitions(server, subscription)).unwrap_or_default(),
         ..Default::default()
     }
 }
 
-fn partitions(shell: &Shell, subscription: &Subscription) -> Vec<DescribedDelivery> {
-    let image = shell.image();
+fn partitions(server: &Server, subscription: &Subscription) -> Vec<DescribedDelivery> {
+    let image = server.image();
     let mut partitions = Vec::new();
     for topic in subscription.topics.iter().filter_map(|name| image.topic(name)) {
-        for (partition, mut status) in shell.deliveries.partitions(&subscription.name, &topic.name) {
+        for (partition, mut status) in server.push().deliveries().partitions(&subscription.name, &topic.name) {
             // Records that wait for their letters fill the window, as blocked ones do.
             let queue = QueueId { group: subscription.name.clone(), topic_id: topic.id, partition };
-            let unwritten = shell.queues.unwritten_dead_letters.lock().get(&queue).cloned();
+            let unwritten = server.data().queues().unwritten_dead_letters.lock().get(&queue).cloned();
             if let Some((_, why)) = unwritten
                 && status.state < DeliveryState::Blocked
                 && !subscription.is_paused
             {
                 status.state = DeliveryState::Blocked;
-                status.last_error = Some((format!("cannot write dead letters: {why}"), shell.clock().wall.0));
+                status.last_error = Some((format!("cannot write dead letters: {why}"), server.clock().wall.0));
             }
             partitions.push(delivery(&topic.name, partition, status));
         }

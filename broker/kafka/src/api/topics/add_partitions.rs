@@ -21,8 +21,8 @@ use crate::api::request::{Answer, RequestContext};
 const CREATE_PARTITIONS_WITH_QUOTA: i16 = 3;
 
 pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequest, actions: &mut Actions) -> Answer {
-    let shell = &context.shell;
-    let image = shell.image();
+    let server = &context.server;
+    let image = server.image();
     let rights = context.rights(&image);
     let is_denied =
         |topic: &mut CreatePartitionsTopic| rights.require(Operation::Alter, Resource::Topic(&topic.name)).is_err();
@@ -49,21 +49,21 @@ pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequ
         response.results.extend(denied);
         return context.respond(&CreatePartitionsResponse { throttle_time_ms, ..response });
     }
-    let reply = shell.ask_controller(requests::CreatePartitions(request), within, actions);
+    let reply = server.cluster().ask_controller(requests::CreatePartitions(request), within, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
-        let shell = &owned_context.shell;
+        let server = &owned_context.server;
         let mut response = match reply.await {
             Ok(response) => response,
             Err(error) => create_partitions_failed(requested.clone(), controller_error_code(&error)),
         };
-        shell.notifiers.reconciler.notify();
+        server.cluster().notifiers().reconciler.notify();
         let counts: BTreeMap<String, i32> = requested.into_iter().collect();
         for result in response.results.iter().filter(|result| is_real && result.error_code == 0) {
             let count = counts.get(&result.name).copied().unwrap_or(0);
-            if let Some(topic) = shell.image().topic(&result.name) {
+            if let Some(topic) = server.image().topic(&result.name) {
                 // Clients will learn later that a partition has no leader yet.
-                drop(tokio::time::timeout_at(deadline, shell.node.when_serving(topic.id, count)).await);
+                drop(tokio::time::timeout_at(deadline, server.node().when_serving(topic.id, count)).await);
             }
         }
         response.results.extend(denied);

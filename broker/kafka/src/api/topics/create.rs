@@ -29,14 +29,14 @@ const CREATE_TOPICS_WITH_CONFIGS: i16 = 5;
 pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest, actions: &mut Actions) -> Answer {
     let mut denied = take_denied_topics(context, &mut request);
 
-    let image = context.shell.image();
+    let image = context.server.image();
     let mut test = BucketTest::default();
     for (position, topic) in request.topics.iter().enumerate() {
         for config in &topic.configs {
             let resource_type = ResourceType::Topic.number();
             let value = config.value.as_deref().unwrap_or_default();
             let setting = NewSetting { resource_type, resource: &topic.name, name: &config.name, value };
-            test.add(&context.shell.buckets, &image, position, &setting);
+            test.add(context.server.data().buckets(), &image, position, &setting);
         }
     }
 
@@ -56,7 +56,7 @@ fn create(
     denied: Vec<CreatableTopicResult>,
     actions: &mut Actions,
 ) -> Answer {
-    let shell = &context.shell;
+    let server = &context.server;
     let within = request_timeout(request.timeout_ms);
     let deadline = Instant::now() + within;
     let is_real = !request.validate_only;
@@ -75,22 +75,22 @@ fn create(
         return context.respond(&CreateTopicsResponse { throttle_time_ms, ..response });
     }
 
-    let ids = names.iter().map(|_| shell.node.random_id()).collect();
-    let fixed = Arc::clone(shell.node.static_config());
-    let reply = shell.ask_controller(requests::CreateTopics { request, ids, fixed }, within, actions);
+    let ids = names.iter().map(|_| server.node().random_id()).collect();
+    let fixed = Arc::clone(server.node().static_config());
+    let reply = server.cluster().ask_controller(requests::CreateTopics { request, ids, fixed }, within, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
-        let shell = &owned_context.shell;
+        let server = &owned_context.server;
         let mut response = match reply.await {
             Ok(response) => response,
             Err(ReplicaError::NoMemory) => too_large(names),
             Err(error) => all_failed(names, controller_error_code(&error)),
         };
-        shell.notifiers.reconciler.notify();
+        server.cluster().notifiers().reconciler.notify();
 
         for topic in response.topics.iter_mut() {
             if is_real && topic.error_code == 0 {
-                let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
+                let serving = server.node().when_serving(topic.topic_id, topic.num_partitions);
                 if tokio::time::timeout_at(deadline, serving).await.is_err() {
                     topic.error_code = ErrorCode::RequestTimedOut.number();
                     topic.error_message = Some("topic created, but some partitions have no leader yet".to_owned());
@@ -117,7 +117,7 @@ fn charged_partitions(topic: &CreatableTopic) -> usize {
 
 /// Removes the topics that the client may not create, and returns the responses for them.
 fn take_denied_topics(context: &RequestContext, request: &mut CreateTopicsRequest) -> Vec<CreatableTopicResult> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     if rights.may(Operation::Create, Resource::Cluster) {
         return Vec::new();
@@ -140,7 +140,7 @@ fn take_denied_topics(context: &RequestContext, request: &mut CreateTopicsReques
 
 /// Removes the settings of a new topic from its response, if the client may not see them.
 fn hide_settings(context: &RequestContext, topic: &mut CreatableTopicResult) {
-    let image = context.shell.image();
+    let image = context.server.image();
     if topic.error_code != 0 || context.rights(&image).may(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
         return;
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use highwater_core::controller::image::{Partition, Topic};
 use highwater_core::controller::topics::{check_topic_name, is_internal};
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_topic_partitions_response::{
@@ -13,7 +14,6 @@ use highwater_protocol::message::describe_topic_partitions_response::{
 use highwater_protocol::message::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 
 use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use crate::api::leaders::listing::{Listing, first_leaders};
@@ -23,10 +23,10 @@ use crate::api::request::{Answer, RequestContext};
 const PARTITIONS: usize = 2000;
 
 pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsRequest, _: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let all = request.topics.is_empty().then(|| image.topics()).into_iter().flatten();
     let named = request.topics.iter().filter_map(|topic| image.topic(&topic.name));
-    let Some(elected) = first_leaders(&context.shell, all.chain(named).map(|topic| topic.id)) else {
+    let Some(elected) = first_leaders(&context.server, all.chain(named).map(|topic| topic.id)) else {
         return answer(context, &request);
     };
     let owned_context = context.clone();
@@ -37,9 +37,9 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeTopicPartitionsR
 }
 
 fn answer(context: &RequestContext, request: &DescribeTopicPartitionsRequest) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
-    let listing = Listing::now(&context.shell);
+    let listing = Listing::now(&context.server);
 
     let is_named = !request.topics.is_empty();
     let names: BTreeSet<String> = if is_named {
@@ -89,7 +89,7 @@ fn answer(context: &RequestContext, request: &DescribeTopicPartitionsRequest) ->
         };
 
         let page = listed.iter().skip(first).take(partitions_left);
-        let partitions: Vec<_> = page.map(|partition| described(&context.shell, topic, partition)).collect();
+        let partitions: Vec<_> = page.map(|partition| described(&context.server, topic, partition)).collect();
         let next = first + partitions.len();
         partitions_left -= partitions.len();
         body.topics.push(DescribeTopicPartitionsResponseTopic {
@@ -112,9 +112,9 @@ fn cursor_at(topic_name: String, partition: usize) -> Cursor {
     Cursor { topic_name, partition_index: i32::try_from(partition).unwrap_or(0) }
 }
 
-fn described(shell: &Shell, topic: &Topic, partition: &Partition) -> DescribeTopicPartitionsResponsePartition {
-    let leader = PartitionLeader::of(shell, topic, partition.index);
-    let ReplicaNodes { replicas, in_sync, offline } = ReplicaNodes::of(shell, partition, &leader);
+fn described(server: &Server, topic: &Topic, partition: &Partition) -> DescribeTopicPartitionsResponsePartition {
+    let leader = PartitionLeader::of(server, topic, partition.index);
+    let ReplicaNodes { replicas, in_sync, offline } = ReplicaNodes::of(server, partition, &leader);
     DescribeTopicPartitionsResponsePartition {
         error_code: leader.error.number(),
         partition_index: partition.index,

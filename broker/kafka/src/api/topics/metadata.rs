@@ -14,6 +14,7 @@ use highwater_core::config::declared::broker::{AUTO_CREATE_TOPICS_ENABLE, NUM_PA
 use highwater_core::controller::image::{Image, Partition, Topic};
 use highwater_core::controller::requests;
 use highwater_core::controller::topics::{check_topic_name, is_internal};
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
@@ -25,7 +26,6 @@ use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse, Met
 use highwater_services::base::actions::Actions;
 use highwater_services::base::broad_requests::{self, SharedRequest};
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
@@ -40,8 +40,8 @@ const BY_ID: i16 = 12;
 const CREATE_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions: &mut Actions) -> Answer {
-    let shell = &context.shell;
-    let image = shell.image();
+    let server = &context.server;
+    let image = server.image();
     let rights = context.rights(&image);
     if let Some(rejected) = reject_ids(context, &request) {
         return context.respond(&rejected);
@@ -50,14 +50,14 @@ pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions
     missing.retain(|name| rights.may(Operation::Describe, Resource::Topic(name)) && may_create(&rights, name));
     if context.client.has_fetched {
         // Otherwise a consumer that is still subscribed would recreate a deleted topic.
-        missing.retain(|name| !shell.node.was_deleted(name));
+        missing.retain(|name| !server.node().was_deleted(name));
     }
     if !missing.is_empty() && creates_topics(context, &request) && fits_quota(context, missing.len()) {
         return create_and_answer(context, request, missing, actions);
     }
 
     let topics = requested_topics(&image, &request, context.version).map(|topic| topic.id);
-    let Some(elected) = first_leaders(shell, topics) else {
+    let Some(elected) = first_leaders(server, topics) else {
         return answer_after_transfers(context, request);
     };
     let owned_context = context.clone();
@@ -68,21 +68,21 @@ pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions
 }
 
 fn answer_after_transfers(context: &RequestContext, request: MetadataRequest) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let partitions = requested_partitions(&image, &request, context.version);
-    let Some(transferred) = leadership_transfers(&context.shell, partitions) else {
+    let Some(transferred) = leadership_transfers(&context.server, partitions) else {
         return answer_now(context, &image, request);
     };
     let owned_context = context.clone();
     context.respond_later(async move {
         transferred.await;
-        answer(&owned_context, &owned_context.shell.image(), &request)
+        answer(&owned_context, &owned_context.server.image(), &request)
     })
 }
 
 /// Charges the client for new topics. Above its quota they stay unknown, and the client asks again.
 fn fits_quota(context: &RequestContext, topics: usize) -> bool {
-    let partitions = context.shell.node.setting(NUM_PARTITIONS).unsigned_abs() as usize;
+    let partitions = context.server.node().setting(NUM_PARTITIONS).unsigned_abs() as usize;
     context.reject_mutations(topics.saturating_mul(partitions), 0).is_none()
 }
 
@@ -92,38 +92,39 @@ fn create_and_answer(
     missing: Vec<String>,
     actions: &mut Actions,
 ) -> Answer {
-    let shell = &context.shell;
-    let ids = missing.iter().map(|_| shell.node.random_id()).collect();
+    let server = &context.server;
+    let ids = missing.iter().map(|_| server.node().random_id()).collect();
     let mut create = CreateTopicsRequest::default();
     for name in missing {
         create.topics.push(CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() });
     }
-    let fixed = Arc::clone(shell.node.static_config());
-    let created = shell.ask_controller(requests::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
+    let fixed = Arc::clone(server.node().static_config());
+    let created =
+        server.cluster().ask_controller(requests::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
     let owned_context = context.clone();
     context.respond_later(async move {
-        let shell = &owned_context.shell;
+        let server = &owned_context.server;
         let mut at_limit = BTreeSet::new();
         if let Ok(created) = created.await {
-            at_limit = rejected_by_limits(&shell.image(), &created);
-            shell.notifiers.reconciler.notify();
+            at_limit = rejected_by_limits(&server.image(), &created);
+            server.cluster().notifiers().reconciler.notify();
             for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
                 changes::report_created(&owned_context, topic);
-                let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
+                let serving = server.node().when_serving(topic.topic_id, topic.num_partitions);
                 // A topic that lacks a leader by then is unknown in the response, and the client asks again.
                 drop(tokio::time::timeout(CREATE_WAIT, serving).await);
             }
         }
 
         // Another client may have created a topic first.
-        let image = shell.image();
+        let image = server.image();
         let topics = requested_topics(&image, &request, owned_context.version).map(|topic| topic.id);
-        let elected = first_leaders(shell, topics);
+        let elected = first_leaders(server, topics);
         if let Some(elected) = elected {
             elected.await;
         }
 
-        let mut response = answer(&owned_context, &shell.image(), &request);
+        let mut response = answer(&owned_context, &server.image(), &request);
         for topic in &mut response.topics {
             // Clients would keep waiting for a topic that is only unknown.
             if topic.error_code != 0 && topic.name.as_ref().is_some_and(|name| at_limit.contains(name)) {
@@ -158,14 +159,15 @@ fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest)
         viewer: context.viewer(),
     };
     // While ACLs are only reported, clients have no viewer, but each one's denials have to reach the audit log.
-    let may_share = is_for_all || !context.shell.config.security.reports_only;
-    let body = move |context: &RequestContext| answer(context, &context.shell.image(), &request);
+    let may_share = is_for_all || !context.server.config().security.reports_only;
+    let body = move |context: &RequestContext| answer(context, &context.server.image(), &request);
     if may_share { context.respond_shared(question, body) } else { context.respond_broad(body) }
 }
 
 /// Whether a request creates the topics that it names and that do not exist.
 fn creates_topics(context: &RequestContext, request: &MetadataRequest) -> bool {
-    (request.allow_auto_topic_creation || context.version < 4) && context.shell.node.setting(AUTO_CREATE_TOPICS_ENABLE)
+    (request.allow_auto_topic_creation || context.version < 4)
+        && context.server.node().setting(AUTO_CREATE_TOPICS_ENABLE)
 }
 
 fn may_create(rights: &Rights<'_>, name: &str) -> bool {
@@ -224,12 +226,12 @@ fn requested_partitions<'a>(
 }
 
 fn answer(context: &RequestContext, image: &Image, request: &MetadataRequest) -> MetadataResponse {
-    let shell = &context.shell;
+    let server = &context.server;
     let rights = context.rights(image);
-    let listing = Listing::now(shell);
+    let listing = Listing::now(server);
     let mut topics: Vec<MetadataResponseTopic> = if is_for_all(request, context.version) {
         let visible = image.topics().filter(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
-        visible.filter_map(|topic| describe_topic(shell, &listing, topic)).collect()
+        visible.filter_map(|topic| describe_topic(server, &listing, topic)).collect()
     } else {
         let mut seen = BTreeSet::new();
         let wanted = request.topics.iter().flatten().map(|wanted| look_up_topic(&rights, &listing, request, wanted));
@@ -245,7 +247,7 @@ fn answer(context: &RequestContext, image: &Image, request: &MetadataRequest) ->
     MetadataResponse {
         brokers: brokers(context, image),
         cluster_id: Some(image.cluster_id.to_string()),
-        controller_id: controller(shell),
+        controller_id: controller(server),
         topics,
         cluster_authorized_operations: if request.include_cluster_authorized_operations {
             rights.operations(Resource::Cluster)
@@ -260,10 +262,10 @@ fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroke
     let mut brokers = Vec::new();
     for broker in image.brokers.values() {
         // A fenced broker may still lead partitions, if only the controller's leader does not hear from it.
-        if broker.is_fenced && !context.shell.node.is_reachable(broker.node_id) {
+        if broker.is_fenced && !context.server.node().is_reachable(broker.node_id) {
             continue;
         }
-        if !context.shell.node.has_current_addresses(broker) {
+        if !context.server.node().has_current_addresses(broker) {
             continue;
         }
         let Some(listener) = context.listener(broker) else { continue };
@@ -297,7 +299,7 @@ fn look_up_topic(
         }
     };
     let unknown = if name.is_some() { ErrorCode::UnknownTopicOrPartition } else { ErrorCode::UnknownTopicId };
-    match found.and_then(|topic| describe_topic(&rights.context.shell, listing, topic).ok_or(unknown)) {
+    match found.and_then(|topic| describe_topic(&rights.context.server, listing, topic).ok_or(unknown)) {
         Ok(described) => described,
         Err(code) => MetadataResponseTopic {
             error_code: code.number(),
@@ -319,21 +321,21 @@ fn find_topic<'a>(rights: &Rights<'a>, request: &MetadataRequest, name: &str) ->
 }
 
 /// Returns `None` if the topic is not listed yet.
-fn describe_topic(shell: &Shell, listing: &Listing, topic: &Topic) -> Option<MetadataResponseTopic> {
+fn describe_topic(server: &Server, listing: &Listing, topic: &Topic) -> Option<MetadataResponseTopic> {
     let partitions = listing.partitions(topic)?;
     Some(MetadataResponseTopic {
         error_code: 0,
         name: Some(topic.name.clone()),
         topic_id: topic.id,
         is_internal: is_internal(&topic.name),
-        partitions: partitions.iter().map(|partition| describe_partition(shell, topic, partition)).collect(),
+        partitions: partitions.iter().map(|partition| describe_partition(server, topic, partition)).collect(),
         ..MetadataResponseTopic::default()
     })
 }
 
-fn describe_partition(shell: &Shell, topic: &Topic, partition: &Partition) -> MetadataResponsePartition {
-    let leader = PartitionLeader::of(shell, topic, partition.index);
-    let ReplicaNodes { replicas, in_sync, offline } = ReplicaNodes::of(shell, partition, &leader);
+fn describe_partition(server: &Server, topic: &Topic, partition: &Partition) -> MetadataResponsePartition {
+    let leader = PartitionLeader::of(server, topic, partition.index);
+    let ReplicaNodes { replicas, in_sync, offline } = ReplicaNodes::of(server, partition, &leader);
     MetadataResponsePartition {
         error_code: leader.error.number(),
         partition_index: partition.index,

@@ -14,7 +14,7 @@ use crate::api::request::{Answer, RequestContext};
 pub(crate) fn describe(context: &RequestContext, request: DescribeSizesRequest, _: &mut Actions) -> Answer {
     context.respond_broad(move |context| {
         let mut sizes: BTreeMap<String, Vec<SizedPartition>> = BTreeMap::new();
-        for partition in context.shell.node.partitions() {
+        for partition in context.server.node().partitions() {
             let key = partition.key();
             if request.topic.as_ref().is_none_or(|topic| *topic == key.topic) {
                 let bytes = partition.reader().bytes().cast_signed();
@@ -22,7 +22,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeSizesRequest, 
             }
         }
 
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
         sizes.retain(|topic, _| rights.may(Operation::Describe, Resource::Topic(topic)));
         let topics = sizes.into_iter().map(|(name, partitions)| SizedTopic { name, partitions }).collect();

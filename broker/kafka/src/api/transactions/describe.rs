@@ -19,7 +19,7 @@ use crate::api::groups::{coordinator_reply, submit_to};
 use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest, _: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let allowed = request.transactional_ids.into_iter().map(|id| {
         let allowed = rights.require(Operation::Describe, Resource::TransactionalId(&id));
@@ -50,7 +50,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRe
 
 /// Describes one transaction, with only the topics that the client may see.
 fn describe_one(context: &RequestContext, found: Description) -> TransactionState {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let mut topics: Vec<TopicData> = Vec::new();
     for listed in &found.partitions {
@@ -77,7 +77,7 @@ fn describe_one(context: &RequestContext, found: Description) -> TransactionStat
 /// Lists the transactional ids whose coordinator is this node.
 pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _: &mut Actions) -> Answer {
     // What the client may not see is left out of the response.
-    context.rights(&context.shell.image());
+    context.rights(&context.server.image());
     let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
     let Ok(pattern) = pattern.map(compile_regex).transpose() else {
         return context.respond(&list_failed(ErrorCode::InvalidRegularExpression));
@@ -95,10 +95,10 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
     context.respond_listing(async move {
         let mut actions = Actions::default();
         let mut pending = Vec::new();
-        for coordinator in context_later.shell.node.txns() {
+        for coordinator in context_later.server.node().txns() {
             pending.push(submit_to(&context_later, &coordinator, requests::List, &mut actions));
         }
-        actions.run(&context_later.shell.notifiers);
+        actions.run(context_later.server.cluster().notifiers());
 
         let mut transactions = Vec::new();
         for pending in pending {
@@ -108,8 +108,8 @@ pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _
                 Err(code) => return list_failed(code),
             }
         }
-        let now = context_later.shell.clock().wall;
-        let image = context_later.shell.image();
+        let now = context_later.server.clock().wall;
+        let image = context_later.server.image();
         let rights = context_later.rights(&image);
         let mut response = ListTransactionsResponse { unknown_state_filters, ..ListTransactionsResponse::default() };
         for transaction in transactions {

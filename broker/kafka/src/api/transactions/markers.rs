@@ -2,6 +2,7 @@
 //!
 //! It only aborts, and only what no coordinator knows. Otherwise a transaction could be aborted here and committed elsewhere.
 
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::write_txn_markers_request::WritableTxnMarker;
@@ -11,16 +12,15 @@ use highwater_protocol::message::write_txn_markers_response::{
 use highwater_protocol::message::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use highwater_services::base::actions::Actions;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::errors::replica_error_code;
 use crate::api::request::{Answer, RequestContext};
 
 pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest, _: &mut Actions) -> Answer {
-    let is_broker = context.rights(&context.shell.image()).may(Operation::ClusterAction, Resource::Cluster);
+    let is_broker = context.rights(&context.server.image()).may(Operation::ClusterAction, Resource::Cluster);
     let allowed = if is_broker { Ok(()) } else { context.require(Operation::Alter, Resource::Cluster) };
-    let shell = context.shell.clone();
+    let server = context.server.clone();
     context.respond_later(async move {
         let mut markers = Vec::new();
         for marker in &request.markers {
@@ -29,7 +29,7 @@ pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRe
                 let mut partitions = Vec::new();
                 for &partition_index in &topic.partition_indexes {
                     let result = if allowed.is_ok() {
-                        abort(&shell, marker, &topic.name, partition_index).await
+                        abort(&server, marker, &topic.name, partition_index).await
                     } else {
                         allowed
                     };
@@ -45,11 +45,11 @@ pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRe
 }
 
 /// Aborts a producer's open transaction in a partition. Succeeds once there is none.
-async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i32) -> Result<(), ErrorCode> {
-    let image = shell.image();
+async fn abort(server: &Server, marker: &WritableTxnMarker, topic: &str, index: i32) -> Result<(), ErrorCode> {
+    let image = server.image();
     let topic_id = image.topic(topic).map(|topic| topic.id).filter(|id| image.partition(*id, index).is_some());
     let topic_id = topic_id.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let partition = shell.node.partition(topic_id, index).filter(|partition| partition.serving().is_some());
+    let partition = server.node().partition(topic_id, index).filter(|partition| partition.serving().is_some());
     let all_open = partition.ok_or(ErrorCode::NotLeaderOrFollower)?.open_transactions();
     let open = match all_open.into_iter().find(|open| open.producer.id == marker.producer_id) {
         Some(open) if marker.producer_epoch < open.producer.epoch => return Err(ErrorCode::InvalidProducerEpoch),
@@ -57,13 +57,14 @@ async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i3
         Some(open) => open,
         None => return Ok(()),
     };
-    let mut actions = Actions::default();
-    let search = shell.node.find_hanging(vec![((topic_id, index), open)], &mut actions);
-    actions.run(&shell.notifiers);
+    let search = server.cluster().act(|actions| server.node().find_hanging(vec![((topic_id, index), open)], actions));
     let hanging = search.await.ok_or(ErrorCode::CoordinatorNotAvailable)?.pop();
-    let abort =
-        shell.node.abort_hanging(hanging.ok_or(ErrorCode::TransactionCoordinatorFenced)?, shell.clock(), &mut actions);
-    actions.run(&shell.notifiers);
+    let abort = server.node().abort_hanging(
+        hanging.ok_or(ErrorCode::TransactionCoordinatorFenced)?,
+        server.clock(),
+        &mut actions,
+    );
+    actions.run(server.cluster().notifiers());
     let is_aborted = abort.await.map_err(|rejection| replica_error_code(&rejection))?;
     is_aborted.then_some(()).ok_or(ErrorCode::TransactionCoordinatorFenced)
 }

@@ -60,13 +60,13 @@ async fn ask<T: FromReply<Reply> + Send + 'static>(
     request: impl TypedRequest<Request, Reply = Result<T, ErrorCode>>,
 ) -> Result<T, ErrorCode> {
     let pending = {
-        let image = context.shell.image();
+        let image = context.server.image();
         let topic = image.topic(TRANSACTIONS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
-        let coordinator = context.shell.node.txn(topic.id, coordinator_partition(topic, id));
+        let coordinator = context.server.node().txn(topic.id, coordinator_partition(topic, id));
         let mut actions = Actions::default();
         let request = requests::on_connection(context.client.connection, request);
         let pending = submit_to(context, &coordinator.ok_or(ErrorCode::NotCoordinator)?, request, &mut actions);
-        actions.run(&context.shell.notifiers);
+        actions.run(context.server.cluster().notifiers());
         pending
     };
     coordinator_reply(pending).await?
@@ -173,8 +173,8 @@ async fn add_to_one(
     is_from_broker: bool,
 ) -> Option<Vec<AddPartitionsToTxnTopicResult>> {
     // Read the image first: all its topics were then created at this index or before.
-    let image = context.shell.image();
-    let listed_at = context.shell.node.image_index();
+    let image = context.server.image();
+    let listed_at = context.server.node().image_index();
     let id = &transaction.transactional_id;
     let require =
         |resource: Resource<'_>| if is_from_broker { Ok(()) } else { context.require(Operation::Write, resource) };
@@ -267,11 +267,11 @@ pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequ
     }
     let context_later = context.clone();
     context.respond_or_reconnect(async move {
-        if context_later.shell.image().topic(OFFSETS_TOPIC).is_none() {
-            create_topic(&context_later.shell, OFFSETS_TOPIC).await;
+        if context_later.server.image().topic(OFFSETS_TOPIC).is_none() {
+            create_topic(&context_later.server, OFFSETS_TOPIC).await;
         }
-        let image = context_later.shell.image();
-        let listed_at = context_later.shell.node.image_index();
+        let image = context_later.server.image();
+        let listed_at = context_later.server.node().image_index();
         let Some(topic) = image.topic(OFFSETS_TOPIC) else { return Some(response(ErrorCode::CoordinatorNotAvailable)) };
         let partition = ListedPartition {
             topic: OFFSETS_TOPIC.into(),

@@ -33,7 +33,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
         return context.respond(&init_failed(ErrorCode::InvalidRequest));
     }
-    let longest = context.shell.node.setting(TRANSACTION_MAX_TIMEOUT_MS);
+    let longest = context.server.node().setting(TRANSACTION_MAX_TIMEOUT_MS);
     if request.transactional_id.is_some() && !(1..=longest).contains(&request.transaction_timeout_ms) {
         return context.respond(&init_failed(ErrorCode::InvalidTransactionTimeout));
     }
@@ -41,7 +41,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
         return transactions::init(context, id, &request);
     }
     // It has no ids and gets none. After an error, clients would ask this node again, and not one that may work.
-    let node = &context.shell.node;
+    let node = context.server.node();
     if node.producer_ids().is_empty() && node.is_cut_from_controller() {
         return Answer::Reconnect;
     }
@@ -57,7 +57,7 @@ pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: 
 
 /// Checks that the client may write with a transactional id. Without one, it must be allowed to write to any topic.
 fn check_rights(context: &RequestContext, transactional_id: Option<&str>) -> Result<(), ErrorCode> {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     match transactional_id {
         Some(id) => rights.require(Operation::Write, Resource::TransactionalId(id)),
@@ -68,16 +68,16 @@ fn check_rights(context: &RequestContext, transactional_id: Option<&str>) -> Res
 
 /// Returns a producer id that nobody has.
 pub(super) async fn next_id(context: &RequestContext) -> Result<i64, ErrorCode> {
-    let shell = &context.shell;
+    let server = &context.server;
     loop {
-        if let Some(id) = shell.node.producer_ids().take(shell.image().first_producer_id()) {
+        if let Some(id) = server.node().producer_ids().take(server.image().first_producer_id()) {
             return Ok(id);
         }
-        let mut actions = Actions::default();
-        let reply = shell.ask_controller(requests::AllocateProducerIds, CONTROLLER_WAIT, &mut actions);
-        actions.run(&shell.notifiers);
+        let reply = server
+            .cluster()
+            .act(|actions| server.cluster().ask_controller(requests::AllocateProducerIds, CONTROLLER_WAIT, actions));
         match reply.await {
-            Ok(first) => shell.node.producer_ids().refill(first, PRODUCER_ID_BLOCK),
+            Ok(first) => server.node().producer_ids().refill(first, PRODUCER_ID_BLOCK),
             Err(refusal) => {
                 let code = controller_error_code(&refusal);
                 return Err(if code == ErrorCode::NotController { ErrorCode::CoordinatorNotAvailable } else { code });
@@ -91,8 +91,8 @@ pub(super) fn init_failed(code: ErrorCode) -> InitProducerIdResponse {
 }
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeProducersRequest, actions: &mut Actions) -> Answer {
-    let shell = &context.shell;
-    let image = shell.image();
+    let server = &context.server;
+    let image = server.image();
     let rights = context.rights(&image);
     let mut waiting = Vec::new();
     let mut growth = Growth::start();
@@ -104,7 +104,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeProducersReque
                 .map_err(|rejection| rejection.code)
                 .and_then(|()| growth.check().map_err(|_| ErrorCode::ThrottlingQuotaExceeded))
                 .and_then(|()| rights.replica(Operation::Read, &topic.name, Uuid::nil(), index))
-                .map(|replica| replica.submit(data::Request::DescribeProducers, shell.clock(), actions));
+                .map(|replica| replica.submit(data::Request::DescribeProducers, server.clock(), actions));
             partitions.push((index, reply));
         }
         waiting.push((topic.name, is_known, partitions));

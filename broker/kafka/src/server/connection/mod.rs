@@ -15,6 +15,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use futures_util::FutureExt;
 use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_features::server::Server;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
@@ -26,7 +27,6 @@ use highwater_services::base::limits::READ_BYTES;
 use highwater_services::base::memory::Reservation;
 use highwater_services::base::sharing::{CallerId, Permit};
 use highwater_services::security::{Session, SessionEnd};
-use highwater_services::shell::{RemoteClient, Shell};
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
@@ -40,6 +40,7 @@ use super::proxy::ProxyError;
 use super::transport::Transport;
 use crate::api::request::Answer;
 use crate::api::request::mute::Mute;
+use crate::api::request::remote_client::RemoteClient;
 use crate::api::request::response::Response;
 use crate::api::request::throttling::longest_mute;
 use crate::api::{self, RequestError};
@@ -108,7 +109,7 @@ struct Connection {
     has_asked: bool,
     /// Whether a produce request has arrived.
     has_produced: bool,
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     read: BytesMut,
     /// Request memory that the read buffer uses, once it is large.
     buffer_memory: Option<Permit>,
@@ -143,7 +144,7 @@ struct Connection {
 pub(crate) async fn serve(
     stream: Transport,
     first_bytes: BytesMut,
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     client: RemoteClient,
     session: Arc<Session>,
     stopping: watch::Receiver<bool>,
@@ -151,7 +152,7 @@ pub(crate) async fn serve(
     let counted = match stream {
         Transport::Delegated(_) => None,
         Transport::Plain(_) | Transport::Tls(_) => {
-            Some(CountedClient::new(&shell.metrics, (stream.is_tls(), session.proven_by())))
+            Some(CountedClient::new(server.telemetry().metrics(), (stream.is_tls(), session.proven_by())))
         }
     };
     let mut connection = Connection {
@@ -165,7 +166,7 @@ pub(crate) async fn serve(
         mute: Arc::default(),
         has_asked: false,
         has_produced: false,
-        shell,
+        server,
         read: first_bytes,
         buffer_memory: None,
         reservation: None,
@@ -186,15 +187,20 @@ pub(crate) async fn serve(
     let ended = guarded.await.unwrap_or(CloseReason::Handler);
 
     connection.stream.close();
-    connection.actions.run(&connection.shell.notifiers);
-    connection.shell.queues.sessions.close_connection(&connection.shell.queues, client.connection.number);
-    report_close(&connection.shell, client.address, ended);
+    connection.actions.run(connection.server.cluster().notifiers());
+    connection
+        .server
+        .data()
+        .queues()
+        .sessions
+        .close_connection(connection.server.data().queues(), client.connection.number);
+    report_close(&connection.server, client.address, ended);
 }
 
 /// Logs why a connection was closed. Only an unusual reason is counted, and gets a warning.
-fn report_close(shell: &Shell, client: SocketAddr, ended: CloseReason) {
+fn report_close(server: &Server, client: SocketAddr, ended: CloseReason) {
     if matches!(ended, CloseReason::NoMemory | CloseReason::HoldsMemory) {
-        shell.budget.note_close_for_memory();
+        server.limits().budget().note_close_for_memory();
     }
 
     match ended {
@@ -207,7 +213,7 @@ fn report_close(shell: &Shell, client: SocketAddr, ended: CloseReason) {
             tracing::debug!(%client, reason = %ended, "connection closed")
         }
         ended => {
-            shell.metrics.connections_closed.fetch_add(1, Ordering::Relaxed);
+            server.telemetry().metrics().connections_closed.fetch_add(1, Ordering::Relaxed);
             tracing::warn!(%client, reason = %ended, "connection closed");
         }
     }
@@ -220,8 +226,8 @@ impl Connection {
         let mut alarm = pin!(tokio::time::sleep_until(self.last_input));
         let mut session = Arc::clone(&self.session);
         let mut login_due = None;
-        let node = Arc::clone(&self.shell.node);
-        let notifiers = Arc::clone(&self.shell.notifiers);
+        let node = Arc::clone(self.server.node());
+        let notifiers = Arc::clone(self.server.cluster().notifiers());
         let ended =
             |session: &Arc<Session>, due| Arc::clone(session).ended(Arc::clone(&node), Arc::clone(&notifiers), due);
         let mut session_end = pin!(ended(&session, login_due));
@@ -244,12 +250,13 @@ impl Connection {
             };
             if !ready.is_empty() {
                 let memory: Vec<Box<Permit>> = ready.iter_mut().filter_map(|response| response.memory.take()).collect();
-                let overstayed =
-                    async { self.shell.budget.responses.overstayed(memory[0].caller_id(), Instant::now()).await };
+                let overstayed = async {
+                    self.server.limits().budget().responses.overstayed(memory[0].caller_id(), Instant::now()).await
+                };
                 tokio::select! {
                     biased;
                     written = self.stream.write_all(ready) => match written {
-                        Ok(bytes) => self.shell.metrics.bytes_out.fetch_add(bytes as u64, Ordering::Relaxed),
+                        Ok(bytes) => self.server.telemetry().metrics().bytes_out.fetch_add(bytes as u64, Ordering::Relaxed),
                         Err(error) => return error.into(),
                     },
                     () = session.deleted(&node, &notifiers) => return CloseReason::SessionEnded(SessionEnd::Deleted),
@@ -308,7 +315,7 @@ impl Connection {
             }
         }
 
-        self.actions.run_gathered(&self.shell.notifiers);
+        self.actions.run_gathered(self.server.cluster().notifiers());
         result
     }
 
@@ -331,15 +338,15 @@ impl Connection {
 
     /// Stops reading if the client is over a quota, and returns whether it is.
     fn mute_for_debt(&self, client_id: &str, key: QuotaKey) -> bool {
-        let shell = &self.shell;
+        let server = &self.server;
         let client = (self.session.user(), client_id);
-        let debt = shell.meters.charge_client(&shell.image().security.quotas, client, key, 0.0, shell.clocks.uptime());
+        let debt = server.limits().charge_client(client, key, 0.0);
         let wait = debt.map_or(Duration::ZERO, |(wait, _)| wait.min(longest_mute(key)));
         if wait.is_zero() {
             return false;
         }
         self.mute.extend(wait);
-        shell.metrics.count_throttled(key, wait);
+        server.telemetry().metrics().count_throttled(key, wait);
         true
     }
 
@@ -358,7 +365,7 @@ impl Connection {
             // Java's client asks no other node while it has a connection to this one.
             Answer::Reconnect
         } else {
-            api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions)?
+            api::handle(&self.server, self.client, &self.session, &self.mute, frame, &mut self.actions)?
         };
         self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory });
         Ok(())
@@ -366,7 +373,7 @@ impl Connection {
 
     fn count_isolated_lookup(&mut self, frame: &[u8]) {
         let is_lookup = LOOKUPS.iter().any(|key| has_key(frame, *key));
-        if is_lookup && !self.client.is_delegated && self.shell.node.is_cut_from_controller() {
+        if is_lookup && !self.client.is_delegated && self.server.node().is_cut_from_controller() {
             self.isolated_lookups += 1;
         } else {
             self.isolated_lookups = 0;
@@ -391,7 +398,7 @@ impl Connection {
             return None;
         }
         let length = self.announced_length().ok()??;
-        (!self.shell.admission.allows(&mut self.share, length)).then_some(length)
+        (!self.server.limits().admission().allows(&mut self.share, length)).then_some(length)
     }
 
     /// Whether the next request has to wait until the produce requests before it are answered.
@@ -420,18 +427,18 @@ impl Connection {
         if self.login.is_some() {
             return true;
         }
-        self.next_has_key(ApiKey::SaslHandshake) && self.shell.config.listeners[self.client.listener].login.is_some()
+        self.next_has_key(ApiKey::SaslHandshake) && self.server.config().listeners[self.client.listener].login.is_some()
     }
 
     /// Handles a request of a client that logs in on a live connection.
     async fn log_in_again(&mut self, frame: BytesMut) -> Result<Response, CloseReason> {
-        self.actions.run(&self.shell.notifiers);
-        let shell = Arc::clone(&self.shell);
-        let Some(settings) = &shell.config.listeners[self.client.listener].login else {
+        self.actions.run(self.server.cluster().notifiers());
+        let server = Arc::clone(&self.server);
+        let Some(settings) = &server.config().listeners[self.client.listener].login else {
             return Err(CloseReason::Login);
         };
         let reply = match self.login.take() {
-            Some(started) => started.next(&shell, self.client, settings, frame).await,
+            Some(started) => started.next(&server, self.client, settings, frame).await,
             None => StartedLogin::again(settings, self.session.login.as_ref(), frame),
         };
         match reply {
@@ -440,14 +447,15 @@ impl Connection {
                 Ok(response)
             }
             Ok(Reply::Done(response, session)) => {
-                self._counted = Some(CountedClient::new(&shell.metrics, (self.stream.is_tls(), session.proven_by())));
-                report_success(&shell, self.client, &session);
+                self._counted =
+                    Some(CountedClient::new(server.telemetry().metrics(), (self.stream.is_tls(), session.proven_by())));
+                report_success(&server, self.client, &session);
                 self.session = Arc::new(session);
                 self.login_due = None;
                 Ok(response)
             }
             Err(failed) => {
-                failed.report(&shell, self.client);
+                failed.report(&server, self.client);
                 self.stream.write_all(vec![failed.response]).await?;
                 tokio::time::sleep(FAILED_LOGIN_DELAY).await;
                 Err(CloseReason::Login)
@@ -569,13 +577,13 @@ impl Connection {
                 }
                 Ok(())
             }
-            () = self.shell.admission.wait(&mut self.share, delayed_bytes.unwrap_or(0)), if is_congested => Ok(()),
+            () = self.server.limits().admission().wait(&mut self.share, delayed_bytes.unwrap_or(0)), if is_congested => Ok(()),
             readable = self.stream.readable(), if may_read => {
                 readable?;
                 self.reserve_for_arriving().await?;
                 if self.lacks_memory { Ok(()) } else { self.fill() }
             }
-            () = self.shell.budget.memory.overstayed(self.caller_id, self.large_since), if holds_memory => {
+            () = self.server.limits().budget().memory.overstayed(self.caller_id, self.large_since), if holds_memory => {
                 Err(CloseReason::HoldsMemory)
             }
             () = alarm => {
@@ -616,9 +624,9 @@ impl Connection {
             return self.last_input + IDLE_BUFFER;
         }
         if is_congested || !self.pending.is_empty() {
-            return Instant::now() + self.shell.budget.max_idle;
+            return Instant::now() + self.server.limits().budget().max_idle;
         }
-        let idle = self.last_input + self.shell.budget.max_idle;
+        let idle = self.last_input + self.server.limits().budget().max_idle;
         self.progress.map_or(idle, |progress| idle.min(progress.since + READ_STALL))
     }
 
@@ -634,7 +642,7 @@ impl Connection {
             return Err(self.reason_to_close());
         }
         if self.read.is_empty() {
-            Err(CloseReason::Idle(self.shell.budget.max_idle.as_secs()))
+            Err(CloseReason::Idle(self.server.limits().budget().max_idle.as_secs()))
         } else {
             Err(CloseReason::Slow)
         }

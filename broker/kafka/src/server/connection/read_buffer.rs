@@ -84,7 +84,8 @@ impl Connection {
     /// Returns the space for the next read. An announced length counts only once the request has its memory.
     fn next_read_bytes(&self) -> Result<usize, CloseReason> {
         let unreserved = unreserved_bytes();
-        let has_memory = self.buffer_memory.is_some() || !self.shell.budget.memory.counts_announced_lengths();
+        let has_memory =
+            self.buffer_memory.is_some() || !self.server.limits().budget().memory.counts_announced_lengths();
         if !has_memory || self.read.len() < unreserved {
             return Ok(unreserved.max(self.read.len()));
         }
@@ -99,7 +100,7 @@ impl Connection {
     /// Returns whether this connection has a permit for a large read buffer, acquiring one if it is free.
     fn try_widen(&mut self) -> bool {
         if self.wide_reads.is_none() {
-            self.wide_reads = self.shell.budget.wide_reads.try_take(self.caller_id, 1);
+            self.wide_reads = self.server.limits().budget().wide_reads.try_take(self.caller_id, 1);
         }
         self.wide_reads.is_some()
     }
@@ -119,7 +120,8 @@ impl Connection {
         // All of it at once: requests that each held a part would wait for each other.
         let request_bytes = self.first_request_bytes()?.max(self.read.len());
         self.reserve_large(request_bytes).await?;
-        let needs_permit = self.reservation.is_some() || self.shell.budget.memory.counts_announced_lengths();
+        let needs_permit =
+            self.reservation.is_some() || self.server.limits().budget().memory.counts_announced_lengths();
         if needs_permit && !self.lacks_memory {
             self.reserve(request_bytes, unreserved).await?;
         }
@@ -132,7 +134,7 @@ impl Connection {
     /// after another.
     async fn reserve_large(&mut self, bytes: usize) -> Result<(), CloseReason> {
         let is_counted = self.buffer_memory.as_ref().is_some_and(|permit| permit.amount() >= bytes);
-        if is_counted || self.reservation.is_some() || bytes <= self.shell.budget.memory.largest_permit() {
+        if is_counted || self.reservation.is_some() || bytes <= self.server.limits().budget().memory.largest_permit() {
             return Ok(());
         }
         // Their responses would wait, too. They may be what holds the memory.
@@ -141,11 +143,11 @@ impl Connection {
             return Ok(());
         }
 
-        self.actions.run(&self.shell.notifiers);
+        self.actions.run(self.server.cluster().notifiers());
         let reserved = memory::reserve_within(bytes, LARGE_REQUEST_WAIT).await;
         self.reservation = Some((reserved.map_err(RequestError::NoMemory)?, bytes));
         // Until the next measurement, the pools would still offer the same memory to others.
-        self.shell.budget.pools.fit_to_memory();
+        self.server.limits().budget().pools.fit_to_memory();
         self.progress = Some(RequestProgress { since: Instant::now(), bytes: self.read.len() });
         Ok(())
     }
@@ -158,7 +160,8 @@ impl Connection {
         if bytes <= SMALL_BYTES && self.pending.is_empty() {
             return Ok(());
         }
-        let permit = self.buffer_memory.get_or_insert_with(|| self.shell.budget.memory.empty(self.caller_id));
+        let permit =
+            self.buffer_memory.get_or_insert_with(|| self.server.limits().budget().memory.empty(self.caller_id));
         let is_reserved = self.reservation.is_some() && permit.amount() > 0;
         if is_reserved || permit.amount() >= bytes || permit.try_resize(bytes) {
             return Ok(());
@@ -169,12 +172,12 @@ impl Connection {
         }
         // A connection that waits keeps its socket buffer full. Only closing it frees that.
         let used = memory::current();
-        let is_line_long = self.shell.budget.memory.waiting_callers() >= MEMORY_WAITERS;
+        let is_line_long = self.server.limits().budget().memory.waiting_callers() >= MEMORY_WAITERS;
         if used.free_for_buffers() == 0 || (used.is_short() && is_line_long) {
             return Err(CloseReason::NoMemory);
         }
 
-        self.actions.run(&self.shell.notifiers);
+        self.actions.run(self.server.cluster().notifiers());
         let has_grown = tokio::time::timeout(MEMORY_WAIT, permit.grow_to(bytes)).await.is_ok();
         // There may be plenty again, of which no waiter is told.
         if has_grown || permit.try_resize(bytes) { Ok(()) } else { Err(CloseReason::NoMemory) }
@@ -191,7 +194,7 @@ impl Connection {
         if prefix.starts_with(&[0x16, 0x03]) {
             return Err(CloseReason::Tls);
         }
-        match checked_length(i32::from_be_bytes(*prefix), self.shell.config.max_request_bytes) {
+        match checked_length(i32::from_be_bytes(*prefix), self.server.config().max_request_bytes) {
             Ok(length) => Ok(Some(length)),
             Err(_) if proxy::is_header(&self.read) => Err(CloseReason::ProxyHeader),
             Err(error) => Err(error.into()),
@@ -212,7 +215,7 @@ impl Connection {
 
         // The rest is the beginning of another request, whose time limit starts now.
         self.restart_progress();
-        self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
+        self.server.telemetry().metrics().bytes_in.fetch_add(length as u64, Ordering::Relaxed);
         frame
     }
 

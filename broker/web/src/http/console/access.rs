@@ -139,12 +139,12 @@ pub(super) async fn rights(caller: Caller, query: Query) -> Answer<console::Oper
         query.get("token_groups").unwrap_or_default().split(',').map(str::trim).filter(|name| !name.is_empty());
     session.token_groups =
         TokenGroups::new(groups.map(|name| name.strip_prefix(TOKEN_GROUP).unwrap_or(name).to_owned()), false);
-    let image = caller.shell.image();
+    let image = caller.server.image();
     let name = required(&query, "resource_name")?;
 
     let mut allowed = Vec::new();
     for &operation in Operation::ALL.iter() {
-        if caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed {
+        if caller.server.security().authorizer().decide(&image, &session, operation, kind, name) == Access::Allowed {
             allowed.push(operation.name());
         }
     }

@@ -15,11 +15,12 @@ pub(super) fn operations(caller: &Caller, kind: ResourceType, name: &str) -> Ope
 
 /// Returns the caller's permissions on the cluster, by which the console shows or hides its menu items and buttons.
 pub(super) async fn overview(caller: Caller) -> Answer<Allowed> {
-    let image = caller.shell.image();
+    let image = caller.server.image();
     let on_cluster = |operation| caller.allows(operation, ResourceType::Cluster, CLUSTER);
-    let on_any = |operation, kind| caller.shell.authorizer.allows_any(&image, &caller.session, operation, kind);
+    let on_any =
+        |operation, kind| caller.server.security().authorizer().allows_any(&image, &caller.session, operation, kind);
     answer(Allowed {
-        backups: on_cluster(Operation::Describe) && caller.shell.buckets.current().is_some(),
+        backups: on_cluster(Operation::Describe) && caller.server.data().buckets().current().is_some(),
         cluster: operations(&caller, ResourceType::Cluster, CLUSTER),
         create_topics: on_cluster(Operation::Create) || on_any(Operation::Create, ResourceType::Topic),
         groups: on_cluster(Operation::Describe) || on_any(Operation::Describe, ResourceType::Group),
@@ -36,7 +37,7 @@ pub(super) async fn subject(caller: Caller, query: Query) -> Answer<SubjectAcces
     let subject = SubjectName::parse(required(&query, "name")?, DEFAULT_CONTEXT)?;
     let topic = subject.topic();
     let exists =
-        caller.allows(Operation::Describe, ResourceType::Topic, topic) && caller.shell.image().topic(topic).is_some();
+        caller.allows(Operation::Describe, ResourceType::Topic, topic) && caller.server.image().topic(topic).is_some();
     answer(SubjectAccess {
         allowed: operations(&caller, ResourceType::Topic, topic),
         topic: exists.then(|| topic.to_owned()),

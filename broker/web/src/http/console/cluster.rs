@@ -9,8 +9,8 @@ use super::{Answer, Caller, answer};
 pub(super) async fn health(caller: Caller) -> Answer<ClusterHealth> {
     let health = highwater_common::health::check(&caller.client().await?).await;
     answer(ClusterHealth {
-        cluster_id: caller.shell.image().cluster_id.to_string(),
-        node_id: caller.shell.node.identity().node_id,
+        cluster_id: caller.server.image().cluster_id.to_string(),
+        node_id: caller.server.node().identity().node_id,
         release: env!("CARGO_PKG_VERSION"),
         health,
     })

@@ -126,7 +126,7 @@ pub(super) struct Resend {
 /// Sends letters again. Returns how many had each outcome, and why the first ones that were not sent were not.
 pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer<Resent> {
     // Copies get their timestamps from the host's clock, and retention might delete them at once.
-    if may_copy && caller.shell.clock().skew_ms != 0 {
+    if may_copy && caller.server.clock().skew_ms != 0 {
         let message = "the clock of this node is wrong: use the console of another node";
         return Err(HttpError::new(ErrorCode::BrokerNotAvailable, message));
     }

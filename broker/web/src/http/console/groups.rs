@@ -87,7 +87,7 @@ pub(super) async fn list(caller: Caller) -> Answer<GroupList> {
     // The lags are in the order of the groups and their offsets.
     let offsets: Vec<_> = loaded.iter().flatten().flat_map(|group| &group.offsets).collect();
     let mut lags = measure(&caller, &offsets).await.into_iter();
-    let now = caller.shell.clock().wall.0;
+    let now = caller.server.clock().wall.0;
 
     let mut groups = Vec::new();
     for (listing, loaded) in listed.groups.iter().zip(&loaded) {
@@ -122,7 +122,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetail
     let offsets = progress::load(&admin, &group.group, group.is_share_group()).await?;
     let is_subscription = group.is_share_group() && subscription_names(&admin).await?.contains(&group.group);
     let lags = measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
-    let now = caller.shell.clock().wall.0;
+    let now = caller.server.clock().wall.0;
 
     let mut partitions: BTreeMap<(&str, i32), PartitionProgress> = BTreeMap::new();
     for (topic, numbers) in group.members.iter().flat_map(|member| &member.partitions) {
@@ -131,7 +131,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetail
         }
     }
     // A partition without a commit has no lag, but may have unread records.
-    let image = caller.shell.image();
+    let image = caller.server.image();
     for name in offsets.iter().map(|offset| offset.topic.as_str()).collect::<BTreeSet<_>>() {
         let count = image.topic(name).map_or(0, |topic| topic.partitions.len());
         for number in (0..).take(count) {
@@ -173,7 +173,7 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer<Vec<co
         Some(topic) => BTreeSet::from([topic]),
         None => old.iter().map(|offset| offset.topic.as_str()).collect(),
     };
-    let now_ms = caller.shell.clock().best_guess().0;
+    let now_ms = caller.server.clock().best_guess().0;
     let mut new = Vec::new();
     for topic in topics {
         let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?, now_ms);

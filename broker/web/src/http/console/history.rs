@@ -9,15 +9,16 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use highwater_client::embedded::{Target, call};
 use highwater_common::json::console::{LoadHistory, Sample};
+use highwater_features::server::Server;
 use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::DescribeLoadRequest;
 use highwater_protocol::message::describe_load_response::LoadSample;
 use highwater_services::base::counters::Metrics;
-use highwater_services::shell::Shell;
+use highwater_services::telemetry::LOAD_SAMPLES;
 use tokio::time::timeout;
 
-use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES, PART_WAIT};
+use super::limits::{HISTORY_INTERVAL, PART_WAIT};
 use super::{Answer, Caller, HttpError, answer, note_missing, part};
 use crate::http::Port;
 
@@ -53,16 +54,16 @@ pub(super) async fn of_cluster(caller: Caller) -> Answer<LoadHistory> {
         return answer(LoadHistory::default());
     }
 
-    let shell = &caller.shell;
-    let client = shell.own_client().await.map_err(HttpError::busy)?;
-    let since_ms = shell.clock().wall.0 - HISTORY_SAMPLES as i64 * INTERVAL_MS;
+    let server = &caller.server;
+    let client = server.cluster().own_client().await.map_err(HttpError::busy)?;
+    let since_ms = server.clock().wall.0 - LOAD_SAMPLES as i64 * INTERVAL_MS;
     let deadline = tokio::time::Instant::now() + PART_WAIT;
     let ask = async |node_id: i32| {
         let request = call(&client, Target::Broker(node_id), 0, |_| DescribeLoadRequest { since_ms, group: None });
         part(deadline, &format!("the charts of node {node_id}"), request).await
     };
 
-    let nodes: Vec<i32> = shell.image().brokers.keys().copied().collect();
+    let nodes: Vec<i32> = server.image().brokers.keys().copied().collect();
     let mut missing = BTreeSet::new();
     let mut histories = Vec::new();
     for answer in join_all(nodes.into_iter().map(ask)).await {
@@ -108,42 +109,36 @@ fn describe(sample: &LoadSample) -> Sample {
 pub(super) async fn record(mut port: Port) {
     let mut old = Totals { at: Instant::now(), records: 0, bytes_in: 0, bytes_out: 0, produces: 0, produce_us: 0 };
     loop {
-        let now_ms = port.shell().map_or(0, |shell| shell.clock().wall.0);
+        let now_ms = port.server().map_or(0, |server| server.clock().wall.0);
         let pause_ms = INTERVAL_MS - now_ms.rem_euclid(INTERVAL_MS);
         if timeout(Duration::from_millis(pause_ms.unsigned_abs()), port.stopping.changed()).await.is_ok() {
             return;
         }
-        if let Ok(shell) = port.shell()
+        if let Ok(server) = port.server()
             && now_ms > 0
         {
-            add_sample(shell, now_ms + pause_ms, &mut old);
+            add_sample(server, now_ms + pause_ms, &mut old);
         }
     }
 }
 
 /// Records and bytes are per second since the sample before.
-fn add_sample(shell: &Shell, time_ms: i64, old: &mut Totals) {
-    let mut samples = shell.load.lock();
-    if samples.back().is_some_and(|last| last.time_ms == time_ms) {
-        return;
-    }
-    if samples.len() == HISTORY_SAMPLES {
-        samples.pop_front();
-    }
-
-    let new = Totals::read(&shell.metrics);
+fn add_sample(server: &Server, time_ms: i64, old: &mut Totals) {
+    let new = Totals::read(server.telemetry().metrics());
     let seconds = (new.at - old.at).as_secs_f64();
-    samples.push_back(LoadSample {
+    let sample = LoadSample {
         time_ms,
         records: (new.records - old.records) as f64 / seconds,
         bytes_in: (new.bytes_in - old.bytes_in) as f64 / seconds,
         bytes_out: (new.bytes_out - old.bytes_out) as f64 / seconds,
         produces: (new.produces - old.produces).cast_signed(),
         produce_us: (new.produce_us - old.produce_us).cast_signed(),
-        connections: shell.metrics.connections.load(Relaxed),
-        free_bytes: shell.node.store().check_space().free.cast_signed(),
-    });
-    *old = new;
+        connections: server.telemetry().metrics().connections.load(Relaxed),
+        free_bytes: server.node().store().check_space().free.cast_signed(),
+    };
+    if server.telemetry().add_load(sample) {
+        *old = new;
+    }
 }
 
 #[cfg(test)]

@@ -26,14 +26,14 @@ pub(super) async fn of_group(caller: Caller, query: Query) -> Answer<LagHistory>
         return answer(LagHistory::default());
     }
 
-    let client = caller.shell.own_client().await.map_err(HttpError::busy)?;
+    let client = caller.server.cluster().own_client().await.map_err(HttpError::busy)?;
     let deadline = Instant::now() + PART_WAIT;
     let ask = async |node_id: i32| {
         let request = |_| DescribeLoadRequest { since_ms: i64::MAX, group: Some(group.to_owned()) };
         part(deadline, &format!("the charts of node {node_id}"), call(&client, Target::Broker(node_id), 0, request))
             .await
     };
-    let image = caller.shell.image();
+    let image = caller.server.image();
     let nodes: Vec<i32> = image.brokers.keys().copied().collect();
 
     // While a coordinator moves, two nodes may measure the same topic.
@@ -64,16 +64,16 @@ fn sums(samples: &[LagSample]) -> Vec<TimedLag> {
 /// Measures until the node stops.
 pub(super) async fn record(mut port: Port) {
     loop {
-        let now_ms = port.shell().map_or(0, |shell| shell.clock().wall.0);
+        let now_ms = port.server().map_or(0, |server| server.clock().wall.0);
         let pause_ms = INTERVAL_MS - now_ms.rem_euclid(INTERVAL_MS);
         if timeout(Duration::from_millis(pause_ms.unsigned_abs()), port.stopping.changed()).await.is_ok() {
             return;
         }
-        if let Ok(shell) = port.shell()
+        if let Ok(server) = port.server()
             && now_ms > 0
-            && let Ok(samples) = lag_samples::measure(shell, now_ms + pause_ms).await
+            && let Ok(samples) = lag_samples::measure(server.cluster(), now_ms + pause_ms).await
         {
-            shell.lag_history.lock().add(samples);
+            server.telemetry().add_lags(samples);
         }
     }
 }

@@ -13,9 +13,8 @@ pub(super) const CONCURRENT_GROUPS: usize = 16;
 pub(super) const CONCURRENT_TRANSACTIONS: usize = 16;
 /// The newest events that the console shows.
 pub(super) const EVENTS: usize = 1000;
-/// The charts cover one hour.
+/// The time between two samples of the load. With the samples that a node keeps, the charts cover one hour.
 pub(super) const HISTORY_INTERVAL: Duration = Duration::from_secs(5);
-pub(super) const HISTORY_SAMPLES: usize = 720;
 /// The dead letters on a page, the bytes of each value in it, and how long the page looks for them.
 pub(super) const LETTERS: usize = 100;
 pub(super) const LETTER_PREVIEW_BYTES: usize = 4096;

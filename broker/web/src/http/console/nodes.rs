@@ -10,7 +10,7 @@ use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, answer, requi
 
 pub(super) async fn list(caller: Caller) -> Answer<NodeList> {
     let found = caller.client().await?.admin().describe_nodes().await?;
-    let image = caller.shell.image();
+    let image = caller.server.image();
     let nodes = found.nodes.iter().map(|node| {
         let listeners = image.brokers.get(&node.id).into_iter().flat_map(|broker| &broker.listeners);
         let listeners = listeners

@@ -47,7 +47,7 @@ pub(super) async fn list(caller: Caller) -> Answer<SubscriptionList> {
     }
 
     let mut lags = progress::measure(&caller, &offsets.iter().flatten().collect::<Vec<_>>()).await.into_iter();
-    let now = caller.shell.clock().wall.0;
+    let now = caller.server.clock().wall.0;
     let mut rows = Vec::new();
     for (subscription, offsets) in all.iter().zip(&offsets) {
         let mut behind = Behind::default();
@@ -75,7 +75,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<Subscriptio
     let mut partitions: BTreeMap<(&str, i32), PartitionRow<'_>> = BTreeMap::new();
     for (offset, lag) in offsets.iter().zip(lags) {
         let row = partitions.entry((&offset.topic, offset.partition)).or_default();
-        row.progress.add(offset, lag, caller.shell.clock().wall.0);
+        row.progress.add(offset, lag, caller.server.clock().wall.0);
     }
     for delivery in &subscription.partitions {
         partitions.entry((&delivery.topic, delivery.partition)).or_default().delivery = Some(delivery);
@@ -196,7 +196,7 @@ pub(super) async fn resume(caller: Caller, Json(Name { name }): Json<Name>) -> C
 pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer<Vec<NewOffset>> {
     let admin = caller.client().await?.admin();
     let name = required(&query, "group")?;
-    let from = subscription::replay_position(required(&query, "to")?, caller.shell.clock().best_guess().0);
+    let from = subscription::replay_position(required(&query, "to")?, caller.server.clock().best_guess().0);
     let from = from.map_err(HttpError::invalid)?;
     let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;
     subscription::check_replay(from, &new).map_err(HttpError::invalid)?;

@@ -85,7 +85,7 @@ impl Logs {
 pub(super) async fn list(caller: Caller) -> Answer<TopicList> {
     let admin = caller.client().await?.admin();
     let topics = admin.list_topics().await?;
-    let time = caller.shell.clock().wall.0;
+    let time = caller.server.clock().wall.0;
     let partition_count: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
     let needed_bytes = topics.len() * LISTED_TOPIC_BYTES + partition_count * LISTED_PARTITION_BYTES;
     let _reserved = memory::reserve(needed_bytes)
@@ -97,7 +97,7 @@ pub(super) async fn list(caller: Caller) -> Answer<TopicList> {
 }
 
 fn describe_topic(caller: &Caller, topic: &Topic, logs: &Logs) -> console::Topic {
-    let node = &caller.shell.node;
+    let node = caller.server.node();
     let may_see_settings = caller.allows(Operation::DescribeConfigs, ResourceType::Topic, &topic.name);
     let config =
         may_see_settings.then(|| node.image().topic_config(&topic.name, node.identity().node_id, node.static_config()));
@@ -138,7 +138,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer<TopicDeta
         Some(code @ ErrorCode::UnknownTopicOrPartition) => HttpError::new(code, format!("topic {name} does not exist")),
         _ => error.into(),
     })?;
-    let time = caller.shell.clock().wall.0;
+    let time = caller.server.clock().wall.0;
     let mut logs = Logs::of(&admin, std::slice::from_ref(&topic)).await;
 
     // These are read after the high watermarks, so only an open transaction makes one of them lower.
@@ -175,7 +175,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer<TopicDeta
         status: (&topic).into(),
         partitions,
         time,
-        schema_context: SchemaRules::of(caller.shell.image().settings(image::ResourceType::Topic, name)).context,
+        schema_context: SchemaRules::of(caller.server.image().settings(image::ResourceType::Topic, name)).context,
         allowed: allowed::operations(&caller, ResourceType::Topic, name),
         missing: logs.missing,
     })
@@ -263,7 +263,7 @@ pub(super) async fn setting_warnings(caller: Caller, query: Query) -> Answer<Vec
     let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
     let changes = [config_change(required(&query, "name")?.to_owned(), query.get("value").map(str::to_owned))?];
     let admin = caller.client().await?.admin();
-    answer(cleanup::warnings(&admin, &[(&topic, &changes)], caller.shell.clock().wall.0).await)
+    answer(cleanup::warnings(&admin, &[(&topic, &changes)], caller.server.clock().wall.0).await)
 }
 
 #[derive(Deserialize)]

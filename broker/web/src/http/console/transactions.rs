@@ -22,14 +22,14 @@ fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64>
         return None;
     }
     let started = transaction.started_at?;
-    Some(caller.shell.clock().wall.0.saturating_sub(started).max(0))
+    Some(caller.server.clock().wall.0.saturating_sub(started).max(0))
 }
 
 /// Says how many coordinators are missing. No node lists their ids.
 fn missing_coordinators(caller: &Caller) -> Option<String> {
-    let image = caller.shell.image();
+    let image = caller.server.image();
     let topic = image.topic(TRANSACTIONS_TOPIC)?;
-    let leaders = topic.partitions.iter().map(|partition| PartitionLeader::of(&caller.shell, topic, partition.index));
+    let leaders = topic.partitions.iter().map(|partition| PartitionLeader::of(&caller.server, topic, partition.index));
     let count = leaders.filter(|leader| !leader.error.is_none()).count();
     (count > 0)
         .then(|| format!("{count} of {} partitions of {TRANSACTIONS_TOPIC} have no leader", topic.partitions.len()))

@@ -75,7 +75,7 @@ fn check_group(caller: &Caller, key: ApiKey, group: &str) -> Result<(), HttpErro
     caller.require(key, Operation::Read, Resource::Group(group))?;
 
     // The leaders cannot say so while they run an older release.
-    if caller.shell.image().share_version() == 0 {
+    if caller.server.image().share_version() == 0 {
         let error = HttpError::new(ErrorCode::UnsupportedVersion, QUEUES_OFF);
         return Err(HttpError { status: StatusCode::SERVICE_UNAVAILABLE, ..error });
     }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use highwater_common::json::http::{Encoder, Encoders};
 use highwater_features::record_schemas::Finder;
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_schema::Format;
 use highwater_schema::frame::SchemaId;
 use highwater_services::base::sharing::CallerId;
-use highwater_services::shell::Shell;
 use parking_lot::Mutex;
 
 use crate::http::caller::{CLIENT_ID, Caller};
@@ -42,7 +42,7 @@ impl SchemaParameters {
 
 /// The schemas of one write.
 pub(super) struct WriteSchemas {
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     caller_id: CallerId,
     encoders: Arc<Mutex<Encoders>>,
 }
@@ -54,7 +54,7 @@ impl WriteSchemas {
             return Ok(None);
         }
 
-        let mut finder = Finder::new(&caller.shell, &caller.session, CLIENT_ID, topic);
+        let mut finder = Finder::new(caller.server.schema_sources(), &caller.session, CLIENT_ID, topic);
         let mut encoders = Encoders::default();
         for (parameters, encoder) in [(OF_VALUES, &mut encoders.value), (OF_KEYS, &mut encoders.key)] {
             let Some((subject, version)) = subject_version(query, parameters)? else { continue };
@@ -76,7 +76,7 @@ impl WriteSchemas {
         format: Format,
         ids: [Option<i32>; 2],
     ) -> Result<Self, HttpError> {
-        let mut finder = Finder::new(&caller.shell, &caller.session, CLIENT_ID, topic);
+        let mut finder = Finder::new(caller.server.schema_sources(), &caller.session, CLIENT_ID, topic);
         let mut encoders = Encoders::default();
         for (id, encoder) in ids.into_iter().zip([&mut encoders.key, &mut encoders.value]) {
             let Some(id) = id else { continue };
@@ -95,7 +95,7 @@ impl WriteSchemas {
     fn new(caller: &Caller, encoders: Encoders) -> Self {
         let encoders = Encoders { max_bytes: HTTP_BODY_BYTES, ..encoders };
         Self {
-            shell: Arc::clone(&caller.shell),
+            server: Arc::clone(&caller.server),
             caller_id: caller.memory.caller_id(),
             encoders: Arc::new(Mutex::new(encoders)),
         }
@@ -107,7 +107,13 @@ impl WriteSchemas {
         work: impl FnOnce(&mut Encoders) -> Result<T, HttpError> + Send + 'static,
     ) -> Result<T, HttpError> {
         let encoders = Arc::clone(&self.encoders);
-        match self.shell.heavy.run(self.caller_id, HTTP_BODY_BYTES, move || work(&mut encoders.lock())).await {
+        match self
+            .server
+            .limits()
+            .heavy()
+            .run(self.caller_id, HTTP_BODY_BYTES, move || work(&mut encoders.lock()))
+            .await
+        {
             Some(encoded) => encoded,
             None => Err(HttpError::new(ErrorCode::UnknownServerError, "failed to encode records: see the node's log")),
         }

@@ -101,7 +101,7 @@ pub(super) fn find_topic(
     name: &str,
 ) -> Result<Arc<Topic>, HttpError> {
     caller.require(key, operation, Resource::Topic(name))?;
-    caller.shell.image().topic(name).cloned().ok_or_else(|| no_topic(name))
+    caller.server.image().topic(name).cloned().ok_or_else(|| no_topic(name))
 }
 
 /// Returns a record that the client has read, as its batch has it.

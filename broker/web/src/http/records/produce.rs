@@ -139,7 +139,7 @@ pub(super) struct RecordWriter {
 impl RecordWriter {
     pub(super) async fn new(port: &Port, caller: &Caller, topic: &Topic) -> Result<Self, HttpError> {
         let producer = port.records.producers.get(caller, topic).await?;
-        Ok(Self { producer, clocks: caller.shell.clocks.clone(), deliveries: Vec::new() })
+        Ok(Self { producer, clocks: caller.server.cluster().clocks().clone(), deliveries: Vec::new() })
     }
 
     pub(super) async fn write(&mut self, record: Result<Record, HttpError>) {

@@ -173,7 +173,7 @@ impl RecordReader {
     }
 
     pub(super) fn leader(&self, partition: &TopicPartition) -> Result<i32, HttpError> {
-        let node = &self.caller.shell.node;
+        let node = self.caller.server.node();
         let leader = node.leader(partition.topic.id, partition.index).map(|leader| leader.node_id);
         leader.filter(|leader| node.is_alive(*leader)).ok_or_else(|| {
             let message = format!("{partition} has no leader: `highwater cluster health` says why");
@@ -386,7 +386,7 @@ impl RecordReader {
         }
 
         // A leader has a second copy while it responds, and reserves that one itself.
-        let copies = if leader == self.caller.shell.node.identity().node_id { 2 } else { 1 };
+        let copies = if leader == self.caller.server.node().identity().node_id { 2 } else { 1 };
         let mut reserved = reserve_within(copies * bytes, MEMORY_WAIT)
             .await
             .map_err(|error| HttpError::busy(format!("{partition}: cannot read offset {from}: {error}")))?;
@@ -419,7 +419,8 @@ impl RecordReader {
         let (replica, log) = self.replica(partition)?;
         let Position::Time(time) = position else { return Some(LocatedOffset::new(position, log, None)) };
         let offsets = Offset(log.start)..Offset(log.end);
-        let first_record = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
+        let first_record =
+            self.caller.server.data().reads().find_local_timestamp(&replica, offsets, Timestamp(time))?;
         Some(LocatedOffset::new(position, log, first_record.map(|record| record.offset.0)))
     }
 
@@ -434,7 +435,7 @@ impl RecordReader {
             return None;
         }
 
-        let reads = &self.caller.shell.reads;
+        let reads = self.caller.server.data().reads();
         let from = Offset(offsets.start);
         let below = Offset(offsets.end.min(log.end));
         // Only the leader downloads a block, however many nodes are asked to search.
@@ -463,7 +464,8 @@ impl RecordReader {
             return Some(0);
         }
         let offsets = Offset(from.max(log.start))..Offset(log.end);
-        let slice = self.caller.shell.reads.find_local(&replica, offsets, HTTP_CHUNK_BYTES, self.isolation())?;
+        let slice =
+            self.caller.server.data().reads().find_local(&replica, offsets, HTTP_CHUNK_BYTES, self.isolation())?;
         Some(slice.length)
     }
 
@@ -490,7 +492,7 @@ impl RecordReader {
 
     /// Returns this node's replica, and the offsets that may be read of it.
     fn replica(&self, partition: &TopicPartition) -> Option<(Arc<dyn Partition>, Range<i64>)> {
-        let replica = self.caller.shell.node.partition(partition.topic.id, partition.index)?;
+        let replica = self.caller.server.node().partition(partition.topic.id, partition.index)?;
         let offsets = read::readable(&replica.committed()?, self.isolation());
         Some((replica, offsets.start.0..offsets.end.0))
     }
@@ -500,15 +502,14 @@ impl RecordReader {
     }
 
     async fn keep_to_quota(&self, bytes: usize) {
-        let shell = &self.caller.shell;
+        let server = &self.caller.server;
         let key = QuotaKey::ConsumerByteRate;
         let client = (self.caller.name(), CLIENT_ID);
-        let now = shell.clocks.uptime();
-        let charged = shell.meters.charge_client(&shell.image().security.quotas, client, key, bytes as f64, now);
+        let charged = server.limits().charge_client(client, key, bytes as f64);
         if let Some((wait, _)) = charged
             && !wait.is_zero()
         {
-            shell.metrics.count_throttled(key, wait);
+            server.telemetry().metrics().count_throttled(key, wait);
             sleep(wait).await;
         }
     }

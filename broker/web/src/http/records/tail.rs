@@ -324,7 +324,7 @@ impl Tail {
             return Ok(());
         };
 
-        let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
+        let is_certain = end == next && leader == self.reader.caller.server.node().identity().node_id;
         let needs_recheck = std::mem::take(&mut tail.needs_recheck);
         let needs_confirmation = (needs_recheck && !is_certain) || tail.failure.is_some();
         let has_new_records = self.behind.contains(&at) || (end > next && !tail.got_nothing);
@@ -394,7 +394,7 @@ impl Tail {
 
     /// Adds new partitions. Fails if a topic is deleted, or the caller has lost its right.
     fn follow_topics(&mut self) -> Result<(), HttpError> {
-        let image = Arc::downgrade(&self.reader.caller.shell.image());
+        let image = Arc::downgrade(&self.reader.caller.server.image());
         if image.ptr_eq(&self.image) {
             return Ok(());
         }

@@ -135,7 +135,7 @@ async fn answer(port: &Port, request: Request) -> CallResult {
     let (mut head, body) = request.into_parts();
     // Even a POST may only read. Whether the caller may change something is checked when it comes to that.
     let caller = Caller::admit_to_registry(&head, port).await?;
-    let reader = Reader::new(&caller.shell, &caller.session, CLIENT_ID);
+    let reader = Reader::new(caller.server.schemas(), &caller.session, CLIENT_ID);
     let writer = Writer { reader, refusal: (!caller.may_change()).then_some(ONLY_READS) };
 
     // A subject may contain an encoded slash, so the path is split first.

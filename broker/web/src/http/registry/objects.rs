@@ -67,7 +67,7 @@ impl<'a> SchemaObject<'a> {
             let reader = &call.writer.reader;
             let schema = parsed(reader, self.definition).await?;
             let caller_id = reader.caller_id_for_stored(self.definition);
-            let printed = parse_with(&reader.shell, caller_id, move |_| {
+            let printed = parse_with(&reader.schemas, caller_id, move |_| {
                 schema.print(form).map_err(|error| {
                     RegistryError::new(Code::TooLarge, format!("cannot print the schema in that format: {error}"))
                 })

@@ -3,8 +3,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use highwater_common::sso::CodeSecrets;
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_services::shell::Shell;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -25,7 +25,7 @@ pub(super) struct SignOnAttempt {
 }
 
 impl SignOnAttempt {
-    pub(super) fn new(shell: &Shell, to: &str, is_renewable: bool) -> Result<Self, HttpError> {
+    pub(super) fn new(server: &Server, to: &str, is_renewable: bool) -> Result<Self, HttpError> {
         let is_page = to.is_empty() || (to.starts_with('#') && !to.contains(char::is_control));
         if !is_page {
             return Err(HttpError::invalid("the parameter to is no page of the console: write one such as #/topics"));
@@ -34,31 +34,31 @@ impl SignOnAttempt {
             Some(page) if page.len() <= SIGN_ON_PAGE_BYTES => page,
             _ => "/",
         };
-        let ends_ms = shell.clocks.end_after(SIGN_ON_TIME);
+        let ends_ms = server.cluster().clocks().end_after(SIGN_ON_TIME);
         Ok(Self { secrets: CodeSecrets::random(), page: page.to_owned(), is_renewable, ends_ms })
     }
 
     /// Returns the value of the cookie.
-    pub(super) fn sign(&self, shell: &Shell) -> Result<String, HttpError> {
+    pub(super) fn sign(&self, server: &Server) -> Result<String, HttpError> {
         let text = URL_SAFE_NO_PAD.encode(json!(self).to_string());
         let no_secret = "the cluster has not stored its secret yet: try again";
         let signature =
-            signature(shell, &text).ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, no_secret))?;
+            signature(server, &text).ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, no_secret))?;
         Ok(format!("{text}.{signature}"))
     }
 
     /// Reads a cookie, unless it was changed or has expired.
-    pub(super) fn verify(shell: &Shell, cookie: &str) -> Option<Self> {
+    pub(super) fn verify(server: &Server, cookie: &str) -> Option<Self> {
         let (text, signed) = cookie.split_once('.')?;
-        if !bool::from(signature(shell, text)?.as_bytes().ct_eq(signed.as_bytes())) {
+        if !bool::from(signature(server, text)?.as_bytes().ct_eq(signed.as_bytes())) {
             return None;
         }
         let attempt: Self = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
-        (!shell.clocks.time_until(attempt.ends_ms).is_zero()).then_some(attempt)
+        (!server.cluster().clocks().time_until(attempt.ends_ms).is_zero()).then_some(attempt)
     }
 }
 
-fn signature(shell: &Shell, text: &str) -> Option<String> {
-    let key = hmac::Key::new(hmac::HMAC_SHA256, &shell.image().security.secret.as_ref()?.0);
+fn signature(server: &Server, text: &str) -> Option<String> {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &server.image().security.secret.as_ref()?.0);
     Some(URL_SAFE_NO_PAD.encode(hmac::sign(&key, &[b"sign-on ", text.as_bytes()].concat())))
 }

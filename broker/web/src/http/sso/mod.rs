@@ -15,10 +15,10 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use highwater_common::sso::{DeviceClient, IssuedTokens, SignOnOffer, TokenKind, Url, UserInfoOffer};
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_services::config::{SsoClient, SsoSettings};
 use highwater_services::security::AccessToken;
-use highwater_services::shell::Shell;
 
 use self::attempt::SignOnAttempt;
 pub(super) use self::renewal::renew;
@@ -57,9 +57,9 @@ pub(super) fn router() -> Router<Port> {
 
 /// `GET /v1/sso`. It needs no login, and says nothing that the address of the provider's login page would not.
 pub(super) async fn describe(State(port): State<Port>) -> Result<Json<SignOnOffer>, HttpError> {
-    let shell = port.shell()?;
-    let login_url = ConsoleSignOn::of(shell).ok().map(|console| console.address(LOGIN).into());
-    Ok(Json(SignOnOffer { login_url, device: shell.config.sso.as_ref().and_then(device_client) }))
+    let server = port.server()?;
+    let login_url = ConsoleSignOn::of(server).ok().map(|console| console.address(LOGIN).into());
+    Ok(Json(SignOnOffer { login_url, device: server.config().sso.as_ref().and_then(device_client) }))
 }
 
 fn device_client(settings: &SsoSettings) -> Option<DeviceClient> {
@@ -78,15 +78,15 @@ fn device_client(settings: &SsoSettings) -> Option<DeviceClient> {
 
 /// Sends the browser to the provider.
 async fn begin(port: &Port, request: &Parts) -> Result<Response, HttpError> {
-    let shell = port.shell()?;
-    let console = ConsoleSignOn::of(shell)?;
-    check_for_login(shell, request)?;
+    let server = port.server()?;
+    let console = ConsoleSignOn::of(server)?;
+    check_for_login(server, request)?;
     let query = Query::of(request)?;
     query.allow(&[&["to"]])?;
 
     let is_renewable = console.client.renewal_time.is_some();
-    let attempt = SignOnAttempt::new(shell, query.get("to").unwrap_or_default(), is_renewable)?;
-    console.redirect(shell, request, &attempt).await
+    let attempt = SignOnAttempt::new(server, query.get("to").unwrap_or_default(), is_renewable)?;
+    console.redirect(server, request, &attempt).await
 }
 
 /// A person reads these errors, not a script.
@@ -95,8 +95,8 @@ fn as_text(error: HttpError) -> impl IntoResponse {
 }
 
 impl<'a> ConsoleSignOn<'a> {
-    fn of(shell: &'a Shell) -> Result<Self, HttpError> {
-        match &shell.config.sso {
+    fn of(server: &'a Server) -> Result<Self, HttpError> {
+        match &server.config().sso {
             Some(settings @ SsoSettings { client: Some(client @ SsoClient { url: Some(url), .. }), .. }) => {
                 Ok(Self { settings, client, url })
             }
@@ -107,8 +107,8 @@ impl<'a> ConsoleSignOn<'a> {
         }
     }
 
-    async fn redirect(self, shell: &Shell, request: &Parts, attempt: &SignOnAttempt) -> Result<Response, HttpError> {
-        let provider = shell.provider.discover(self.settings).await;
+    async fn redirect(self, server: &Server, request: &Parts, attempt: &SignOnAttempt) -> Result<Response, HttpError> {
+        let provider = server.security().provider().discover(self.settings).await;
         let provider = provider.map_err(|why| HttpError::new(ErrorCode::NetworkException, why))?;
         let client = provider.client(&self.client.id, None);
         let address = client.authorization_url(
@@ -118,26 +118,26 @@ impl<'a> ConsoleSignOn<'a> {
             self.address(CALLBACK),
             &attempt.secrets,
         );
-        let cookie = Cookie::SignOn.set(shell, &request.headers, &attempt.sign(shell)?, SIGN_ON_TIME);
+        let cookie = Cookie::SignOn.set(server, &request.headers, &attempt.sign(server)?, SIGN_ON_TIME);
         Ok(([cookie], Redirect::to(address.as_str())).into_response())
     }
 
     /// Checks the ID token. Returns a login without an end, and how long that token lasts.
     async fn login_of(
         self,
-        shell: &Shell,
+        server: &Server,
         tokens: &IssuedTokens,
         nonce: Option<&str>,
     ) -> Result<(HttpLogin, Duration), String> {
         let Self { settings, client, .. } = self;
         let id_token = tokens.id_token.as_deref().ok_or("the identity provider sent no ID token")?;
-        let checker = shell.tokens.get(&settings.tokens).expect("the settings are those of a listener");
-        let (token, claims) = checker.check_id_token(id_token, &client.id, nonce, &shell.clocks).await?;
+        let checker = server.security().tokens().get(&settings.tokens).expect("the settings are those of a listener");
+        let (token, claims) = checker.check_id_token(id_token, &client.id, nonce, server.cluster().clocks()).await?;
 
         let access_token = AccessToken::OfSameLogin(&tokens.access_token);
-        let holder = shell.provider.holder(Some(settings), &settings.tokens, &claims, access_token).await;
+        let holder = server.security().provider().holder(Some(settings), &settings.tokens, &claims, access_token).await;
         let login = HttpLogin {
-            stamp: password_stamp(shell, &token.user),
+            stamp: password_stamp(server, &token.user),
             user: token.user,
             name: holder.name,
             token_groups: holder.groups,

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use highwater_common::sso::{IssuedTokens, RefreshError};
 use highwater_core::controller::logins::{LoginUpdate, StoredLogin};
+use highwater_features::server::Server;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::user_group::TokenGroups;
-use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::{ConsoleSignOn, superseded};
@@ -19,7 +19,7 @@ use crate::http::session_secret::SessionSecret;
 /// Afterwards the session is renewed, or another request is at it.
 pub(in crate::http) async fn renew(
     sessions: Arc<BrowserSessions>,
-    shell: Arc<Shell>,
+    server: Arc<Server>,
     secret: SessionSecret,
     stored: StoredLogin,
 ) -> Result<(), HttpError> {
@@ -27,40 +27,40 @@ pub(in crate::http) async fn renew(
     let claim = LoginUpdate {
         id: stored.id.clone(),
         version: renewal.version,
-        claimed_until_ms: shell.clocks.end_after(RENEWAL_CLAIM),
+        claimed_until_ms: server.cluster().clocks().end_after(RENEWAL_CLAIM),
         ..LoginUpdate::default()
     };
-    match sessions.update(&shell, claim.clone()).await {
+    match sessions.update(&server, claim.clone()).await {
         Ok(()) => {}
         Err(NotUpdated::Outdated) => return Ok(()),
         Err(NotUpdated::NoController) => return Err(without_controller()),
     }
 
     let mut update = LoginUpdate { version: claim.version + 1, claimed_until_ms: 0, ..claim };
-    let asked = timeout(RENEWAL_TIME, ask_provider(&shell, &secret, &stored, &mut update)).await;
+    let asked = timeout(RENEWAL_TIME, ask_provider(&server, &secret, &stored, &mut update)).await;
     let failure = match asked.unwrap_or_else(|_| Err(RefreshError::Failed("no answer in time".to_owned()))) {
         Ok(()) => None,
         Err(RefreshError::Failed(reason)) => Some(reason),
-        Err(RefreshError::Rejected(reason)) if superseded::keep(&shell, &stored, &reason, &mut update) => None,
+        Err(RefreshError::Rejected(reason)) if superseded::keep(&server, &stored, &reason, &mut update) => None,
         Err(RefreshError::Rejected(reason)) => {
             tracing::info!(user = stored.user, %reason, "the identity provider ended a session");
             // Even if this fails, the session lets nobody in: its time is over.
-            drop(sessions.end(&shell, &secret).await);
-            superseded::end_older(&sessions, &shell, &stored).await;
+            drop(sessions.end(&server, &secret).await);
+            superseded::end_older(&sessions, &server, &stored).await;
             return Err(HttpError::needs_login("the identity provider has ended the session: log in again"));
         }
     };
 
     // A failed renewal is stored too, because it may have used up the old refresh token.
     if failure.is_some() {
-        update.claimed_until_ms = shell.clocks.end_after(RENEWAL_PAUSE);
+        update.claimed_until_ms = server.cluster().clocks().end_after(RENEWAL_PAUSE);
     }
-    if let Err(NotUpdated::NoController) = sessions.update(&shell, update).await {
+    if let Err(NotUpdated::NoController) = sessions.update(&server, update).await {
         return Err(without_controller());
     }
     let Some(reason) = failure else { return Ok(()) };
     // Some providers answer for a removed user as if they were down, so the console has to offer a login in the end.
-    if shell.clock().earliest().0 - stored.ends_ms > RENEWAL_PATIENCE.as_millis() as i64 {
+    if server.clock().earliest().0 - stored.ends_ms > RENEWAL_PATIENCE.as_millis() as i64 {
         return Err(HttpError::needs_login(format!("cannot renew the session: {reason}; log in again")));
     }
     Err(HttpError::new(ErrorCode::NetworkException, format!("cannot renew the session: {reason}")))
@@ -68,18 +68,18 @@ pub(in crate::http) async fn renew(
 
 /// Adds to `update` what the provider has said, also if it fails later.
 async fn ask_provider(
-    shell: &Shell,
+    server: &Server,
     secret: &SessionSecret,
     stored: &StoredLogin,
     update: &mut LoginUpdate,
 ) -> Result<(), RefreshError> {
     let rejected = |why: &str| RefreshError::Rejected(why.to_owned());
-    let console = ConsoleSignOn::of(shell).map_err(|_| rejected("this node has no single sign-on"))?;
+    let console = ConsoleSignOn::of(server).map_err(|_| rejected("this node has no single sign-on"))?;
     let renewal_time = console.client.renewal_time.ok_or_else(|| rejected("this node renews no sessions"))?;
     let old_token = stored.renewal.as_ref().and_then(|renewal| secret.open(&renewal.sealed_token));
     let old_token = old_token.ok_or_else(|| rejected("its refresh token is damaged"))?;
 
-    let provider = shell.provider.discover(console.settings).await.map_err(RefreshError::Failed)?;
+    let provider = server.security().provider().discover(console.settings).await.map_err(RefreshError::Failed)?;
     let client_secret = tokio::task::block_in_place(|| console.client.secret()).map_err(RefreshError::Failed)?;
     let tokens = provider.client(&console.client.id, client_secret).refresh(&old_token, &console.client.scopes).await?;
     if let Some(token) = tokens.refresh_token.as_ref().filter(|token| **token != old_token) {
@@ -89,14 +89,14 @@ async fn ask_provider(
         update.sealed_token = Some(secret.seal(token));
     }
 
-    let lifetime = check_user(shell, console, stored, &tokens, update).await?;
-    update.ends_ms = Some(shell.clocks.end_after(lifetime.min(renewal_time).max(RENEWAL_PAUSE)));
+    let lifetime = check_user(server, console, stored, &tokens, update).await?;
+    update.ends_ms = Some(server.cluster().clocks().end_after(lifetime.min(renewal_time).max(RENEWAL_PAUSE)));
     Ok(())
 }
 
 /// Returns how long the new ID token lasts. A provider need not send one.
 async fn check_user(
-    shell: &Shell,
+    server: &Server,
     console: ConsoleSignOn<'_>,
     stored: &StoredLogin,
     tokens: &IssuedTokens,
@@ -107,7 +107,7 @@ async fn check_user(
     let mut lifetime = Duration::MAX;
     if tokens.id_token.is_some() {
         let login;
-        (login, lifetime) = console.login_of(shell, tokens, None).await.map_err(RefreshError::Rejected)?;
+        (login, lifetime) = console.login_of(server, tokens, None).await.map_err(RefreshError::Rejected)?;
         if login.user != stored.user {
             return Err(RefreshError::Rejected("the new ID token names another user".to_owned()));
         }
@@ -117,7 +117,7 @@ async fn check_user(
     // A failure of UserInfo must neither take the groups away, nor leave the old ones.
     let are_unknown = |groups: &TokenGroups| groups.is_incomplete && groups.names.is_empty();
     if are_unknown(&groups) && !are_unknown(&old_groups) {
-        let asked = shell.provider.current_groups(console.settings, &tokens.access_token).await;
+        let asked = server.security().provider().current_groups(console.settings, &tokens.access_token).await;
         groups = asked.map_err(RefreshError::Failed)?;
         if are_unknown(&groups) && tokens.id_token.is_none() {
             return Err(RefreshError::Rejected("only a new login tells the groups".to_owned()));

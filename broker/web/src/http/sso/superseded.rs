@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use highwater_core::controller::logins::{LoginUpdate, StoredLogin};
-use highwater_services::shell::Shell;
+use highwater_features::server::Server;
 
 use crate::http::browser_sessions::BrowserSessions;
 
@@ -13,21 +13,21 @@ use crate::http::browser_sessions::BrowserSessions;
 const UNKNOWN_TOKEN: &str = "already been claimed by another client";
 
 /// Supersedes the older sessions of a user who has just logged in, so that they stay valid after a logout of the new one.
-pub(super) async fn keep_older(sessions: &BrowserSessions, shell: &Arc<Shell>, user: &str) {
-    let mut older = sessions_of(shell, user);
+pub(super) async fn keep_older(sessions: &BrowserSessions, server: &Arc<Server>, user: &str) {
+    let mut older = sessions_of(server, user);
     let Some(newest) = older.pop() else { return };
     for stored in older.iter().filter(|stored| !is_superseded(stored)) {
         let Some(renewal) = &stored.renewal else { continue };
         let mut update = LoginUpdate { id: stored.id.clone(), version: renewal.version, ..LoginUpdate::default() };
         supersede(stored, &newest, &mut update);
         // If this fails, the next renewal of that session does it.
-        drop(sessions.update(shell, update).await);
+        drop(sessions.update(server, update).await);
     }
 }
 
 /// Supersedes a session whose renewal was rejected for this reason. Returns false if no newer login explains that.
-pub(super) fn keep(shell: &Shell, stored: &StoredLogin, reason: &str, update: &mut LoginUpdate) -> bool {
-    let Some(newest) = sessions_of(shell, &stored.user).pop() else { return false };
+pub(super) fn keep(server: &Server, stored: &StoredLogin, reason: &str, update: &mut LoginUpdate) -> bool {
+    let Some(newest) = sessions_of(server, &stored.user).pop() else { return false };
     let is_replaced = reason.contains(UNKNOWN_TOKEN) && newest.last_ms() > stored.last_ms();
     if is_replaced {
         supersede(stored, &newest, update);
@@ -36,10 +36,10 @@ pub(super) fn keep(shell: &Shell, stored: &StoredLogin, reason: &str, update: &m
 }
 
 /// Ends the superseded sessions that are older than one that the provider has ended.
-pub(super) async fn end_older(sessions: &BrowserSessions, shell: &Arc<Shell>, ended: &StoredLogin) {
-    for stored in sessions_of(shell, &ended.user) {
+pub(super) async fn end_older(sessions: &BrowserSessions, server: &Arc<Server>, ended: &StoredLogin) {
+    for stored in sessions_of(server, &ended.user) {
         if is_superseded(&stored) && stored.last_ms() < ended.last_ms() {
-            drop(sessions.end_by_id(shell, &stored.id).await);
+            drop(sessions.end_by_id(server, &stored.id).await);
         }
     }
 }
@@ -56,9 +56,9 @@ fn is_superseded(stored: &StoredLogin) -> bool {
 }
 
 /// Returns the sessions of a user that began with a refresh token, the oldest first.
-fn sessions_of(shell: &Shell, user: &str) -> Vec<StoredLogin> {
-    let image = shell.image();
-    let own_logins = shell.own_logins.lock();
+fn sessions_of(server: &Server, user: &str) -> Vec<StoredLogin> {
+    let image = server.image();
+    let own_logins = server.security().own_logins().lock();
     let all = image.logins.iter().chain(own_logins.iter());
     let mut sessions: Vec<_> = all.filter(|login| login.user == user && login.renewal.is_some()).cloned().collect();
     sessions.sort_by_key(StoredLogin::last_ms);

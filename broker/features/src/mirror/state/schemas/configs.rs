@@ -6,10 +6,10 @@ use highwater_client::Topic;
 use highwater_client::registry::{Config as Fields, RegistryError, RegistryErrorKind};
 use highwater_core::controller::registry::{Config, SubjectName, SubjectSettings};
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::super::pass::concurrently;
 use super::{SchemaPass, Subject};
+use crate::mirror::findings::FindingKind;
 use crate::registry::config::{supported_fields, unsupported_field};
 use crate::registry::copy::writer;
 
@@ -87,7 +87,7 @@ impl SchemaPass<'_> {
 
     /// Sets the fields whose values in force differ.
     async fn set_config(&self, name: &SubjectName, theirs: Config) {
-        let ours = self.pass.shell.image().registry.config(name);
+        let ours = self.pass.mirrors.cluster.image().registry.config(name);
         let differing = Config {
             compatibility: (theirs.compatibility() != ours.compatibility()).then(|| theirs.compatibility().into()),
             normalize: (theirs.normalize() != ours.normalize()).then(|| theirs.normalize()),
@@ -100,7 +100,7 @@ impl SchemaPass<'_> {
         let change =
             move |before: SubjectSettings| Ok(SubjectSettings { config: differing.or(before.config), ..before });
         let detail = "copy the source's config".to_owned();
-        if let Err(error) = writer(self.pass.shell).configure(name, detail, false, change).await {
+        if let Err(error) = writer(&self.pass.mirrors.schemas).configure(name, detail, false, change).await {
             self.pass.fail(error);
         }
     }

@@ -5,32 +5,37 @@ use std::sync::Arc;
 use highwater_client::registry::{RegistryError as SourceError, RegistryErrorKind, in_context};
 use highwater_core::controller::registry::{Code, RegistryError};
 use highwater_schema::frame::SchemaId;
-use highwater_services::shell::Shell;
 use tokio::time::timeout;
 
 use super::super::pass::Pass;
 use super::SchemaPass;
 use crate::mirror::limits::MIRROR_SCHEMA_WAIT;
+use crate::mirror::service::Mirrors;
 use crate::mirror::source::Source;
 use crate::registry::Reader;
 
 /// Gives a reader an image that has a schema, if it is missing and the source of a mirror has it.
-pub async fn fetch_from_source(reader: &mut Reader, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
+pub async fn fetch_from_source(
+    mirrors: &Arc<Mirrors>,
+    reader: &mut Reader,
+    context: &str,
+    schema_id: SchemaId,
+) -> Result<(), RegistryError> {
     let registry = &reader.image.registry;
     let is_here = match schema_id {
         SchemaId::Id(id) => registry.schema(context, id).is_some(),
         SchemaId::Guid(guid) => registry.ids_of(guid).next().is_some(),
     };
     if !is_here && registry.is_mirrored() {
-        fetch_schema(&reader.shell, context, schema_id).await?;
-        reader.image = reader.shell.image();
+        fetch_schema(mirrors, context, schema_id).await?;
+        reader.image = mirrors.cluster.image();
     }
     Ok(())
 }
 
 /// Copies a schema if a source has it. The error is one that readers try again after: it says nothing about their record.
-async fn fetch_schema(shell: &Arc<Shell>, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
-    let reason = match timeout(MIRROR_SCHEMA_WAIT, look_in_sources(shell, context, schema_id)).await {
+async fn fetch_schema(mirrors: &Arc<Mirrors>, context: &str, schema_id: SchemaId) -> Result<(), RegistryError> {
+    let reason = match timeout(MIRROR_SCHEMA_WAIT, look_in_sources(mirrors, context, schema_id)).await {
         Ok(Ok(())) => return Ok(()),
         Ok(Err(reason)) => reason,
         Err(_) => "no answer in time".to_owned(),
@@ -45,14 +50,14 @@ async fn fetch_schema(shell: &Arc<Shell>, context: &str, schema_id: SchemaId) ->
     Err(RegistryError::new(Code::NoController, message))
 }
 
-async fn look_in_sources(shell: &Arc<Shell>, context: &str, schema_id: SchemaId) -> Result<(), String> {
-    let _turn = shell.mirrors.lookups.acquire().await;
-    let image = shell.image();
+async fn look_in_sources(mirrors: &Arc<Mirrors>, context: &str, schema_id: SchemaId) -> Result<(), String> {
+    let _permit = mirrors.lookups.acquire().await;
+    let image = mirrors.cluster.image();
     for mirror in image.mirrors.iter().filter(|mirror| mirror.copies_schemas()) {
-        let source = Source::new(shell, mirror)?;
+        let source = Source::new(mirrors, mirror)?;
         // At the registry's pace, there is no time to read all versions of a subject again.
-        let compared = shell.mirrors.compared(&image, mirror);
-        let pass = Pass::new(shell, mirror, &source);
+        let compared = mirrors.compared(&image, mirror);
+        let pass = Pass::new(mirrors, mirror, &source);
         let Some(schemas) = SchemaPass::new(&pass, &compared, false) else { continue };
 
         if let Err(error) = schemas.copy_holders(context, schema_id).await

@@ -11,13 +11,13 @@ use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
-use highwater_services::feature_state::mirrors::Compared;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 use tokio::time::{Instant, timeout_at};
 
 pub use self::lookup::fetch_from_source;
 use super::pass::{Pass, concurrently};
+use crate::mirror::findings::FindingKind;
 use crate::mirror::limits::MIRROR_REGISTRY_CHECK_TIME;
+use crate::mirror::service::Compared;
 use crate::registry::copy::writer;
 
 /// A pass over a registry.
@@ -69,7 +69,7 @@ impl Pass<'_> {
     pub(super) async fn check_schemas(&self, topics: &[Topic]) -> Result<Option<usize>, String> {
         let compared = Compared::default();
         let Some(pass) = SchemaPass::new(self, &compared, true) else { return Ok(None) };
-        if self.shell.image().registry.schema_count() > 0 {
+        if self.mirrors.cluster.image().registry.schema_count() > 0 {
             let message = "this cluster has schemas of its own, and takes no new ones until the mirror is promoted: to keep a context that the \
                            source does not have writable, set its mode to READWRITE";
             self.note(Severity::Warning, FindingKind::Schema, "", message);
@@ -83,7 +83,7 @@ impl Pass<'_> {
             if checked == 0 {
                 return Err(format!("{late}: check that it answers"));
             }
-            if self.shell.image().registry.schema_count() > 0 {
+            if self.mirrors.cluster.image().registry.schema_count() > 0 {
                 return Err(format!(
                     "{late}, and the others may have the ids of schemas here: use a cluster without schemas"
                 ));
@@ -199,7 +199,9 @@ impl<'a> SchemaPass<'a> {
     async fn forget_if_replaced(&self, text: &str, subject: &Subject) -> Result<(), RegistryError> {
         let names = subject.version_names();
         let Some(last) = names.iter().rfind(|name| self.compared.0.lock().contains(name)) else { return Ok(()) };
-        let Some(own_id) = self.pass.shell.image().registry.version(last).map(|own| own.id) else { return Ok(()) };
+        let Some(own_id) = self.pass.mirrors.cluster.image().registry.version(last).map(|own| own.id) else {
+            return Ok(());
+        };
         if self.registry.version(text, Some(last.number), true).await?.id != own_id {
             self.compared.0.lock().retain(|name| name.subject != subject.name);
         }
@@ -229,7 +231,7 @@ impl<'a> SchemaPass<'a> {
 
     /// Soft-deletes the copies of what the source has soft-deleted.
     async fn copy_deletions(&self, subjects: &[Subject]) {
-        let image = self.pass.shell.image();
+        let image = self.pass.mirrors.cluster.image();
         let mut deleted = Vec::new();
         for Subject { name, versions, live } in subjects {
             for version in image.registry.live_versions(name).filter(|version| !live.contains(&version.number)) {
@@ -252,7 +254,7 @@ impl<'a> SchemaPass<'a> {
 
     /// A version can go only after those that reference it. So this repeats until a round gets no further.
     async fn soft_delete(&self, mut left: Vec<VersionName>) {
-        let mut writer = writer(self.pass.shell);
+        let mut writer = writer(&self.pass.mirrors.schemas);
         loop {
             let count_before = left.len();
             for version in std::mem::take(&mut left) {

@@ -7,9 +7,9 @@ use highwater_protocol::mirror::Severity;
 use highwater_schema::limits::NESTING;
 use highwater_schema::{Checks, Schema, Source};
 use highwater_services::base::sharing::CallerId;
-use highwater_services::feature_state::mirrors::findings::FindingKind;
 
 use super::SchemaPass;
+use crate::mirror::findings::FindingKind;
 use crate::registry::copy::{has_other_schema, submission, writer};
 use crate::registry::register::register;
 use crate::registry::{Submission, parse_with};
@@ -62,7 +62,7 @@ impl SchemaPass<'_> {
 
     fn copy_version<'b>(&'b self, name: &'b VersionName, depth: usize) -> BoxFuture<'b, Result<(), Obstacle>> {
         Box::pin(async move {
-            let is_here = self.is_dry_run || self.pass.shell.image().registry.version(name).is_some();
+            let is_here = self.is_dry_run || self.pass.mirrors.cluster.image().registry.version(name).is_some();
             if is_here && self.compared.0.lock().contains(name) {
                 return Ok(());
             }
@@ -79,7 +79,7 @@ impl SchemaPass<'_> {
             if self.is_dry_run {
                 self.check_syntax(version).await?;
             } else {
-                register(&mut writer(self.pass.shell), submission).await?;
+                register(&mut writer(&self.pass.mirrors.schemas), submission).await?;
             }
             self.compared.0.lock().insert(name.clone());
             Ok(())
@@ -88,7 +88,7 @@ impl SchemaPass<'_> {
 
     /// Checks that neither the id nor the number means something else here.
     async fn check_free(&self, name: &VersionName, submission: &Submission) -> Result<(), Obstacle> {
-        let image = self.pass.shell.image();
+        let image = self.pass.mirrors.cluster.image();
         let id = submission.id.unwrap_or_default();
         match image.registry.version(name) {
             Some(own) if own.id != id => {
@@ -100,7 +100,7 @@ impl SchemaPass<'_> {
             Some(_) => {}
             None => image.registry.check_mode_for_copies(&name.subject)?,
         }
-        match has_other_schema(self.pass.shell, submission).await? {
+        match has_other_schema(&self.pass.mirrors.schemas, submission).await? {
             Some(holder) => {
                 Err(Obstacle::Conflict(format!("its id {id} is that of another schema here, {holder}: {WAYS_OUT}")))
             }
@@ -111,7 +111,7 @@ impl SchemaPass<'_> {
     /// Parses a version as an import would, but with the source's references.
     async fn check_syntax(&self, SubjectVersion { subject, definition, .. }: SubjectVersion) -> Result<(), Obstacle> {
         let texts = self.registry.sources(context_of(&subject), &definition.references, |_, _| None).await?;
-        let parsed = parse_with(self.pass.shell, CallerId::new("", "mirror", ()), move |_| {
+        let parsed = parse_with(&self.pass.mirrors.schemas, CallerId::new("", "mirror", ()), move |_| {
             let sources: Vec<_> = texts.iter().map(|(name, text)| Source { name, text }).collect();
             Ok(Schema::parse(definition.format, &definition.text, &sources, Checks::Syntax).err())
         });

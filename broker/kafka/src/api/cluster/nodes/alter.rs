@@ -7,6 +7,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::operations::{Move, NodeAddress, Operation};
 use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
+use highwater_features::server::Server;
 use highwater_protocol::acl::Operation::Alter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_nodes_response::PlannedMove;
@@ -16,7 +17,6 @@ use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use highwater_services::config::PeerAddress;
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use super::recover::recover;
@@ -31,9 +31,9 @@ pub(crate) fn handle(context: &RequestContext, request: AlterNodesRequest, _: &m
     if let Err(code) = context.require(Alter, Resource::Cluster) {
         return context.respond(&failed(Rejection::new(code, missing_right(Alter))));
     }
-    let shell = Arc::clone(&context.shell);
+    let server = Arc::clone(&context.server);
     context.respond_later(async move {
-        match operate(&shell, &request).await {
+        match operate(&server, &request).await {
             Ok(moves) => AlterNodesResponse { moves, error_message: None, ..Default::default() },
             Err(rejection) => failed(rejection),
         }
@@ -44,19 +44,19 @@ fn failed(Rejection { code, message }: Rejection) -> AlterNodesResponse {
     AlterNodesResponse { error_code: code.number(), error_message: Some(message), ..AlterNodesResponse::default() }
 }
 
-async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<PlannedMove>, Rejection> {
+async fn operate(server: &Arc<Server>, request: &AlterNodesRequest) -> Result<Vec<PlannedMove>, Rejection> {
     let node_id = request.node_id;
     let invalid = |message| Rejection::new(ErrorCode::InvalidRequest, message);
     let operation = match NodeOperation::from_number(request.operation) {
         Some(NodeOperation::Add) => {
             let node = PeerAddress::parse(node_id, &request.peer_address).map_err(invalid)?;
-            wait_for_addresses(shell).await;
+            wait_for_addresses(server).await;
             Operation::Add(NodeAddress { node_id, address: node.address() })
         }
-        Some(NodeOperation::Drain) => shell.node.plan_drain(node_id)?,
+        Some(NodeOperation::Drain) => server.node().plan_drain(node_id)?,
         Some(NodeOperation::Undrain) => Operation::Undrain(node_id),
-        Some(NodeOperation::Remove) => plan(shell, Some(node_id)).await?,
-        Some(NodeOperation::Balance) => plan(shell, None).await?,
+        Some(NodeOperation::Remove) => plan(server, Some(node_id)).await?,
+        Some(NodeOperation::Balance) => plan(server, None).await?,
         Some(NodeOperation::Cancel) => Operation::Cancel(()),
         Some(
             how @ (NodeOperation::Recover
@@ -64,13 +64,13 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
             | NodeOperation::RecoverFromBucket
             | NodeOperation::ReplaceConflicting),
         ) => {
-            recover(shell, how, request).await?;
+            recover(server, how, request).await?;
             return Ok(Vec::new());
         }
         None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
     };
 
-    let image = shell.image();
+    let image = server.image();
     let moves = match &operation {
         Operation::Cancel(()) => describe_moves(&image, image.operations.moves.values()),
         operation => describe_moves(&image, operation.moves().iter()),
@@ -80,9 +80,9 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         return Ok(moves);
     }
 
-    let mut actions = Actions::default();
-    let reply = shell.ask_controller(requests::Operate(operation), CONTROLLER_WAIT, &mut actions);
-    actions.run(&shell.notifiers);
+    let reply = server
+        .cluster()
+        .act(|actions| server.cluster().ask_controller(requests::Operate(operation), CONTROLLER_WAIT, actions));
     controller_outcome(reply.await)?;
     Ok(moves)
 }
@@ -104,9 +104,9 @@ fn describe_moves<'a>(image: &Image, moves: impl Iterator<Item = &'a Move>) -> V
 }
 
 /// Waits for the addresses that the nodes of a cluster report just after its upgrade.
-async fn wait_for_addresses(shell: &Shell) {
+async fn wait_for_addresses(server: &Server) {
     let deadline = Instant::now() + USAGE_WAIT;
-    while lacks_an_address(&shell.image()) && Instant::now() < deadline {
+    while lacks_an_address(&server.image()) && Instant::now() < deadline {
         tokio::time::sleep(IMAGE_CHECK).await;
     }
 }

@@ -25,14 +25,14 @@ use crate::api::request::{Answer, RequestContext};
 pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _: &mut Actions) -> Answer {
     if request.only_http_port {
         // Every client may learn where the schema registry is.
-        context.rights(&context.shell.image());
-        let http_port = context.shell.http_port.into();
-        let has_https = context.shell.config.tls.is_some();
+        context.rights(&context.server.image());
+        let http_port = context.server.process().http_port.into();
+        let has_https = context.server.config().tls.is_some();
         return context.respond(&DescribeNodesResponse {
             error_message: None,
             http_port,
             has_https,
-            is_unoptimized: context.shell.is_unoptimized,
+            is_unoptimized: context.server.process().is_unoptimized,
             ..Default::default()
         });
     }
@@ -45,26 +45,26 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
         });
     }
     if request.only_warnings {
-        let shell = Arc::clone(&context.shell);
+        let server = Arc::clone(&context.server);
         return context.respond_later(async move {
-            let mut warnings = crate::api::cluster::warnings::current(&shell);
-            warnings.extend(highwater_features::backup::warnings(&shell).await);
-            let waited = shell.metrics.stuck_flush().unwrap_or_default();
+            let mut warnings = crate::api::cluster::warnings::current(&server);
+            warnings.extend(highwater_features::backup::warnings(server.backups()).await);
+            let waited = server.telemetry().metrics().stuck_flush().unwrap_or_default();
             let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
-            let faults = shell.node.known_faults().into_iter().map(NodeFault::described).collect();
+            let faults = server.node().known_faults().into_iter().map(NodeFault::described).collect();
             DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, faults, ..Default::default() }
         });
     }
-    let shell = Arc::clone(&context.shell);
+    let server = Arc::clone(&context.server);
     let include_moves = request.include_moves;
     context.respond_later(async move {
-        let usage = usage(&shell, false).await;
-        let image = shell.image();
+        let usage = usage(&server, false).await;
+        let image = server.image();
         DescribeNodesResponse {
             error_message: None,
-            controller_id: shell.node.controller_node().unwrap_or(-1),
-            nodes: nodes(&shell.node, &image, &usage),
-            moves: if include_moves { moves(&shell.node, &image, &usage) } else { Vec::new() },
+            controller_id: server.node().controller_node().unwrap_or(-1),
+            nodes: nodes(server.node(), &image, &usage),
+            moves: if include_moves { moves(server.node(), &image, &usage) } else { Vec::new() },
             unusable_replicas: unusable_replicas(&image, &usage),
             ..DescribeNodesResponse::default()
         }

@@ -10,15 +10,14 @@ use highwater_core::controller::requests;
 use highwater_core::rejection::Rejection;
 use highwater_core::typed_request::TypedRequest;
 use highwater_features::backup::{LostOffsets, Restore};
+use highwater_features::server::Server;
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::PartitionId;
 use highwater_protocol::message::AlterNodesRequest;
 use highwater_protocol::message::alter_nodes_request::NamedPartition;
 use highwater_protocol::node_operation::NodeOperation;
-use highwater_services::base::actions::Actions;
 use highwater_services::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -52,15 +51,15 @@ pub(super) fn stopped_replicas(usage: &BTreeMap<i32, NodeUsage>) -> StoppedRepli
 
 /// Checks all partitions of the request, changes them, and waits until they have leaders.
 pub(super) async fn recover(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     operation: NodeOperation,
     request: &AlterNodesRequest,
 ) -> Result<(), Rejection> {
-    let stopped = stopped_replicas(&usage(shell, false).await);
-    let image = shell.image();
+    let stopped = stopped_replicas(&usage(server, false).await);
+    let image = server.image();
     let mut chosen = BTreeMap::new();
     for named in &request.partitions {
-        let (id, raft_id) = check(shell, &image, &stopped, operation, request.node_id, named).map_err(
+        let (id, raft_id) = check(server, &image, &stopped, operation, request.node_id, named).map_err(
             |Rejection { code, message: reason }| {
                 Rejection::new(code, format!("{}-{}: {reason}", named.topic, named.partition))
             },
@@ -73,16 +72,16 @@ pub(super) async fn recover(
 
     let keeps_leaders = matches!(operation, NodeOperation::ReplaceConflicting);
     let leaderless: Vec<PartitionId> = if keeps_leaders { Vec::new() } else { chosen.keys().copied().collect() };
-    let offsets = LostOffsets::read(shell, &leaderless).await;
-    change(shell, operation, &chosen).await?;
-    let waited = wait_for_leaders(shell, request.node_id, chosen).await;
-    offsets.put_back(shell).await;
+    let offsets = LostOffsets::read(server.backups(), &leaderless).await;
+    change(server, operation, &chosen).await?;
+    let waited = wait_for_leaders(server, request.node_id, chosen).await;
+    offsets.put_back(server.backups()).await;
     waited
 }
 
 /// Asks the controller to change the partitions, each of which comes with its chosen replica.
 async fn change(
-    shell: &Arc<Shell>,
+    server: &Arc<Server>,
     operation: NodeOperation,
     chosen: &BTreeMap<PartitionId, u64>,
 ) -> Result<(), Rejection> {
@@ -90,17 +89,17 @@ async fn change(
     for (&(topic_id, partition), &raft_id) in chosen {
         commands.push(match operation {
             NodeOperation::RecoverEmpty => requests::RecoverEmpty { topic_id, partition, raft_id }.erase(),
-            NodeOperation::RecoverFromBucket => {
-                Restore::new(shell, "", false)?.prepare_partition((topic_id, partition), raft_id).await?.erase()
-            }
+            NodeOperation::RecoverFromBucket => Restore::new(server.backups(), "", false)?
+                .prepare_partition((topic_id, partition), raft_id)
+                .await?
+                .erase(),
             NodeOperation::ReplaceConflicting => requests::ReplaceReplica { topic_id, partition, raft_id }.erase(),
             _ => requests::RecoverPartition { topic_id, partition, raft_id }.erase(),
         });
     }
-    let mut actions = Actions::default();
-    let replies: Vec<_> =
-        commands.into_iter().map(|request| shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)).collect();
-    actions.run(&shell.notifiers);
+    let replies: Vec<_> = server.cluster().act(|actions| {
+        commands.into_iter().map(|request| server.cluster().ask_controller(request, CONTROLLER_WAIT, actions)).collect()
+    });
     for reply in join_all(replies).await {
         controller_outcome(reply)?;
     }
@@ -108,13 +107,13 @@ async fn change(
 }
 
 async fn wait_for_leaders(
-    shell: &Shell,
+    server: &Server,
     node_id: i32,
     mut chosen: BTreeMap<PartitionId, u64>,
 ) -> Result<(), Rejection> {
     let deadline = Instant::now() + CONTROLLER_WAIT;
     loop {
-        chosen.retain(|id, raft_id| !is_done(&shell.node, *id, node_id, *raft_id));
+        chosen.retain(|id, raft_id| !is_done(server.node(), *id, node_id, *raft_id));
         if chosen.is_empty() {
             return Ok(());
         }
@@ -128,7 +127,7 @@ async fn wait_for_leaders(
 
 /// Returns the partition and its replica on the node, if the operation is the right remedy for their state.
 fn check(
-    shell: &Shell,
+    server: &Server,
     image: &Image,
     stopped: &StoppedReplicas,
     operation: NodeOperation,
@@ -139,15 +138,15 @@ fn check(
     let topic = image.topic(&named.topic).ok_or_else(unknown)?;
     let id = (topic.id, named.partition);
     let partition = image.partition(id.0, id.1).ok_or_else(unknown)?;
-    let raft_id = if shell.node.is_alive(node_id) { partition.raft_id_on(node_id) } else { None };
+    let raft_id = if server.node().is_alive(node_id) { partition.raft_id_on(node_id) } else { None };
     let Some(raft_id) = raft_id else {
         let reason = format!("broker {node_id} is down, or has no replica of it");
         return Err(Rejection::new(ErrorCode::EligibleLeadersNotAvailable, reason));
     };
 
     let stop_cause = stopped.get(&(id, node_id)).copied();
-    let has_leader = PartitionLeader::of(shell, topic, named.partition).error.is_none();
-    let can_vote = |node_id| shell.node.is_alive(node_id) && !stopped.contains_key(&(id, node_id));
+    let has_leader = PartitionLeader::of(server, topic, named.partition).error.is_none();
+    let can_vote = |node_id| server.node().is_alive(node_id) && !stopped.contains_key(&(id, node_id));
     let reason = match (operation, stop_cause) {
         (NodeOperation::ReplaceConflicting, Some(StopCause::Conflict)) if has_leader => return Ok((id, raft_id)),
         (NodeOperation::ReplaceConflicting, _) => format!("no replica on broker {node_id} differs from a leader"),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::mirrors::Phase;
 use highwater_core::view::View;
+use highwater_features::server::Server;
 use highwater_node::Partition;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
@@ -14,7 +15,6 @@ use highwater_protocol::wire::Payload;
 use highwater_services::read::fetched::PartitionRequest;
 use highwater_services::read::remote::Unread;
 use highwater_services::read::{self, Records};
-use highwater_services::shell::Shell;
 use highwater_storage::reader::Isolation;
 
 use super::compacted_end::{self, Cover, Gap};
@@ -50,8 +50,8 @@ pub(super) fn find_records(
     is_first: bool,
     data: &mut PartitionData,
 ) -> Result<Option<FoundRecords>, Unread> {
-    let shell = &rights.context.shell;
-    let ReadableView { view, epoch, is_led } = readable_view(shell, partition, options)?;
+    let server = &rights.context.server;
+    let ReadableView { view, epoch, is_led } = readable_view(server, partition, options)?;
     if request.current_leader_epoch >= 0 {
         match request.current_leader_epoch.cmp(&epoch.0) {
             std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch.into()),
@@ -90,7 +90,7 @@ pub(super) fn find_records(
     }
 
     rights.context.note_fetch(partition.first_fetches(), from);
-    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, from, options) {
+    if is_led && let Some(node_id) = preferred_replica(server, rights.image, partition, from, options) {
         data.preferred_read_replica = node_id;
         return Ok(None);
     }
@@ -101,13 +101,14 @@ pub(super) fn find_records(
         return Ok(None);
     }
     let caller_id = rights.context.caller_id(&partition.key().topic);
-    let find_from =
-        |offset| shell.reads.find(caller_id, partition, offset..below, max_bytes, is_first, options.isolation);
+    let find_from = |offset| {
+        server.data().reads().find(caller_id, partition, offset..below, max_bytes, is_first, options.isolation)
+    };
     let mut records = find_from(from)?;
     // Some clients continue only after the last record that they got, and would ask for such a batch again and again.
     if options.cover != Cover::EmptyBatch
         && records.as_ref().is_some_and(|records| records.offsets().start < from)
-        && let Some(batch_end) = compacted_end::removed_until(&shell.reads, partition, from)
+        && let Some(batch_end) = compacted_end::removed_until(server.data().reads(), partition, from)
     {
         records = find_from(batch_end)?;
     }
@@ -118,7 +119,7 @@ pub(super) fn find_records(
     let records = match records {
         Some(records) => records,
         None if is_first => {
-            return Ok(find_end(shell, partition, view.log_start, from..below, options, bytes_left, data));
+            return Ok(find_end(server, partition, view.log_start, from..below, options, bytes_left, data));
         }
         // Behind other records, the next batch is usually just too large.
         None => return Ok(None),
@@ -133,7 +134,7 @@ pub(super) fn find_records(
     if options.cover == Cover::Marker
         && records.offsets().end == below
         && Arc::clone(partition).topic_config().compacts()
-        && shell.reads.has_removed_records(partition, last_offset)
+        && server.data().reads().has_removed_records(partition, last_offset)
     {
         ending = Gap::of(partition, last_offset..below).map(Ending::Marker);
     }
@@ -144,7 +145,7 @@ pub(super) fn find_records(
 /// build a placeholder batch, or puts the whole answer into `data`. Neither ends the fetch's wait, so a client that
 /// does not advance does not busy-loop.
 fn find_end(
-    shell: &Shell,
+    server: &Server,
     partition: &Arc<dyn Partition>,
     log_start: Offset,
     offsets: Range<Offset>,
@@ -158,7 +159,7 @@ fn find_end(
         Cover::EmptyBatch => gap.empty_batch(),
         // Only kafka-python 2.0 needs a real record, and it has no such isolation. rskafka has, and gets a bridge in each fetch.
         Cover::Bridge if options.isolation == Isolation::ReadCommitted => gap.bridge(None),
-        Cover::Bridge => match compacted_end::last_batch(&shell.reads, partition, log_start..offsets.start) {
+        Cover::Bridge => match compacted_end::last_batch(server.data().reads(), partition, log_start..offsets.start) {
             Some(records) => {
                 let fits = records.length() <= bytes_left || bytes_left == options.max_bytes;
                 return fits.then_some(FoundRecords { records, below: offsets.end, ending: Some(Ending::Bridge(gap)) });

@@ -57,7 +57,7 @@ async fn run_wide(context: RequestContext, mut reader: Reader) -> Response {
         Ok(request) => run_timed(context, request).await,
         Err(error) => {
             tracing::warn!(client = %context.client.address, %error, "rejected a malformed fetch");
-            context.rights(&context.shell.image());
+            context.rights(&context.server.image());
             let body = FetchResponse { error_code: ErrorCode::InvalidRequest.number(), ..FetchResponse::default() };
             context.encode(&body, Vec::new())
         }
@@ -67,20 +67,25 @@ async fn run_wide(context: RequestContext, mut reader: Reader) -> Response {
 async fn run_timed(context: RequestContext, request: FetchRequest) -> Response {
     let started = std::time::Instant::now();
     let response = run(&context, request).await;
-    context.shell.metrics.record_response(highwater_protocol::api::ApiKey::Fetch, started.elapsed());
+    context.server.telemetry().metrics().record_response(highwater_protocol::api::ApiKey::Fetch, started.elapsed());
     response
 }
 
 async fn run(context: &RequestContext, request: FetchRequest) -> Response {
-    let shell = &context.shell;
+    let server = &context.server;
     // The answers that come before the first read reveal nothing.
-    context.rights(&shell.image());
+    context.rights(&server.image());
     let allowance = context.fetch_allowance();
 
     // No session starts with an empty response.
     let has_session = context.version >= WITH_SESSIONS && (allowance.is_ok() || sessions::continues(&request));
     let session_request = if has_session {
-        shell.sessions.begin(&request, context.version >= BY_ID, context.limited_client(), std::time::Instant::now())
+        server.data().sessions().begin(
+            &request,
+            context.version >= BY_ID,
+            context.limited_client(),
+            std::time::Instant::now(),
+        )
     } else {
         Ok(SessionRequest::without_session(&request))
     };
@@ -112,11 +117,11 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let mut result = read_and_wait(context, partitions, &options).await;
     // This error resets a consumer, so it needs a confirmed leader.
     if !result.out_of_range.is_empty() {
-        shell.reads.confirm_leadership(&result.out_of_range).await;
+        server.data().reads().confirm_leadership(&result.out_of_range).await;
         result = FetchResult::read(context, partitions, &options);
     }
 
-    let names_leaders = context.version >= NAMES_LEADERS && result.add_current_leaders(shell, partitions).await;
+    let names_leaders = context.version >= NAMES_LEADERS && result.add_current_leaders(server, partitions).await;
     let node_endpoints = if names_leaders {
         endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
     } else {
@@ -126,7 +131,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let copied_bytes = result.fit_to_memory(context).await;
     let uncopied_bytes = result.bytes - copied_bytes;
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, result.bytes as f64);
-    result.count_traffic(shell);
+    result.count_traffic(server);
 
     let answer_at = result.answer_at;
     let (results, slices) = result.into_payloads(context).await;
@@ -159,11 +164,11 @@ async fn read_and_wait(
     }
 
     loop {
-        let deadline = started + result.max_wait(&context.shell, options);
+        let deadline = started + result.max_wait(&context.server, options);
         if result.is_sufficient(options) || partitions.is_empty() || Instant::now() >= deadline {
             return result;
         }
-        if !context.shell.reads.waiting.admit(context.caller_id(""), partitions) {
+        if !context.server.data().reads().waiting.admit(context.caller_id(""), partitions) {
             // After an empty response, the consumer asks again at once.
             result.answer_at = (result.requested_bytes() == 0).then(|| deadline.min(started + POLLING_PAUSE));
             return result;

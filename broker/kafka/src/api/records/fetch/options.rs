@@ -35,7 +35,7 @@ pub(super) struct FetchOptions {
 
 impl FetchOptions {
     pub(super) fn of(context: &RequestContext, request: &FetchRequest, has_session: bool) -> Self {
-        let shell = &context.shell;
+        let server = &context.server;
         let version = context.version;
         let cover = match &context.client_id {
             _ if version < SKIPS_MARKERS => Cover::Bridge,
@@ -44,7 +44,7 @@ impl FetchOptions {
         };
 
         let size = |bytes: i32| usize::try_from(bytes).unwrap_or(0);
-        let max_bytes = size(request.max_bytes).min(shell.config.fetch_max_bytes);
+        let max_bytes = size(request.max_bytes).min(server.config().fetch_max_bytes);
         Self {
             min_bytes: size(request.min_bytes).min(max_bytes),
             max_bytes,
@@ -52,7 +52,7 @@ impl FetchOptions {
             isolation: read::isolation(request.isolation_level),
             by_id: version >= BY_ID,
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
-            rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
+            rack: (version >= KNOWS_RACKS && server.config().selects_by_rack).then(|| request.rack_id.clone()),
             cover,
             has_session,
         }

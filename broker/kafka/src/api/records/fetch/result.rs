@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_features::server::Server;
 use highwater_node::{Leader, Partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -14,7 +15,6 @@ use highwater_services::read::Records;
 use highwater_services::read::fetched::{Basis, FetchedPartitions, PartitionRequest, empty_data, is_urgent};
 use highwater_services::read::remote::{DownloadSignal, Unread};
 use highwater_services::security::access::Resource;
-use highwater_services::shell::Shell;
 use highwater_storage::reader::{Isolation, Slice};
 use tokio::time::Instant;
 
@@ -87,7 +87,7 @@ pub(super) struct FetchResult {
 
 impl FetchResult {
     pub(super) fn read(context: &RequestContext, partitions: &mut FetchedPartitions, options: &FetchOptions) -> Self {
-        let image = context.shell.image();
+        let image = context.server.image();
         let rights = context.rights(&image);
         let basis = Basis {
             image: Arc::downgrade(&image),
@@ -165,22 +165,22 @@ impl FetchResult {
         self.partitions.iter().filter_map(|partition| partition.slice.as_ref())
     }
 
-    pub(super) fn count_traffic(&self, shell: &Shell) {
+    pub(super) fn count_traffic(&self, server: &Server) {
         for PartitionSlice { partition, records, .. } in self.slices().filter(|slice| !slice.is_bridge()) {
             let bytes = records.length() as u64;
             let offsets = records.offsets();
             let records = offsets.end.0.abs_diff(offsets.start.0);
             let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
-            shell.metrics.traffic.count(&shell.node, Direction::Out, volume);
+            server.telemetry().metrics().traffic.count(server.node(), Direction::Out, volume);
         }
     }
 
     /// Returns how long the fetch may take. If it has no records at all, it waits a little for the bucket in any case.
-    pub(super) fn max_wait(&self, shell: &Shell, options: &FetchOptions) -> Duration {
+    pub(super) fn max_wait(&self, server: &Server, options: &FetchOptions) -> Duration {
         if self.download.is_none() || self.requested_bytes() > 0 {
             return options.max_wait;
         }
-        options.max_wait.max(Duration::from_millis(shell.reads.remote.config().fetch_wait_ms))
+        options.max_wait.max(Duration::from_millis(server.data().reads().remote.config().fetch_wait_ms))
     }
 
     /// Whether the response can be sent without waiting for more records.
@@ -190,16 +190,16 @@ impl FetchResult {
 
     /// Adds the current leader of partitions that are led elsewhere, or here in a newer epoch than the consumer knows.
     /// Returns whether there are any.
-    pub(super) async fn add_current_leaders(&mut self, shell: &Shell, partitions: &FetchedPartitions) -> bool {
+    pub(super) async fn add_current_leaders(&mut self, server: &Server, partitions: &FetchedPartitions) -> bool {
         let until = Instant::now() + NEW_LEADER_WAIT;
         let mut names_any = false;
         for PartitionResult { slot, data, .. } in &mut self.partitions {
             let request = partitions.request(*slot);
             let leader = match ErrorCode::from_number(data.error_code) {
                 ErrorCode::NotLeaderOrFollower => {
-                    new_leader(shell, &request.topic, request.topic_id, request.partition, until).await
+                    new_leader(server, &request.topic, request.topic_id, request.partition, until).await
                 }
-                ErrorCode::FencedLeaderEpoch => shell.node.leader(request.topic_id, request.partition),
+                ErrorCode::FencedLeaderEpoch => server.node().leader(request.topic_id, request.partition),
                 _ => continue,
             };
             names_any = true;
@@ -230,7 +230,7 @@ impl FetchResult {
     }
 
     pub(super) async fn into_payloads(self, context: &RequestContext) -> (Vec<(usize, PartitionData)>, Vec<Slice>) {
-        let reads = &context.shell.reads;
+        let reads = context.server.data().reads();
         let mut partitions = Vec::with_capacity(self.partitions.len());
         let mut slices = Vec::new();
         for PartitionResult { slot, mut data, slice } in self.partitions {

@@ -23,6 +23,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::data::{DataMachine, Request, Shortage};
+use highwater_features::server::Server;
 use highwater_node::Replica;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::ProduceRequest;
@@ -30,7 +31,6 @@ use highwater_services::base::actions::Actions;
 use highwater_services::base::by_topic::by_topic;
 use highwater_services::base::traffic::Volume;
 use highwater_services::prefix_limits::RESERVATION_WAIT;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 
 use self::error::{ProduceError, Rejected};
@@ -58,7 +58,7 @@ enum Waiting {
 }
 
 pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions: &mut Actions) -> Answer {
-    let image = context.shell.image();
+    let image = context.server.image();
     let rights = context.rights(&image);
     let options = ProduceOptions::of(&rights, &request);
     let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, record_bytes(&request) as f64);
@@ -109,7 +109,7 @@ async fn submit_slowly(
     mut submission: Submission,
     stages: Vec<Result<Stage, Rejected>>,
 ) -> Answer {
-    let shell = &context.shell;
+    let server = &context.server;
 
     // Each batch queues for a thread on its own, so that a request with many of them does not starve other producers.
     let mut validator = Validator::new(&context);
@@ -124,7 +124,7 @@ async fn submit_slowly(
     let waits_since = Instant::now();
     let deadline = waits_since + Duration::from_millis(submission.options.timeout_ms);
     for batch in &mut waiting {
-        if let Err(error) = wait_for_backlog(shell, batch, deadline).await {
+        if let Err(error) = wait_for_backlog(server, batch, deadline).await {
             *batch = Err(error.into());
         }
     }
@@ -133,17 +133,15 @@ async fn submit_slowly(
     let mut ready = Vec::with_capacity(waiting.len());
     for batch in waiting {
         ready.push(match batch {
-            Ok(Waiting::Validated(batch)) => Ok(batch.reserve(shell, deadline).await),
+            Ok(Waiting::Validated(batch)) => Ok(batch.reserve(server, deadline).await),
             Ok(Waiting::Reserved(batch)) => Ok(batch),
             Err(rejected) => Err(rejected),
         });
     }
     submission.timeout = submission.timeout.saturating_sub(waits_since.elapsed());
 
-    submission.options.clock = shell.clock();
-    let mut actions = Actions::default();
-    let answer = submit(&context, submission, ready, &mut actions);
-    actions.run(&shell.notifiers);
+    submission.options.clock = server.clock();
+    let answer = server.cluster().act(|actions| submit(&context, submission, ready, actions));
     answer
 }
 
@@ -166,7 +164,7 @@ async fn finish_checks(
 /// Waits until the earlier records of a batch's partition have left for a majority of its replicas. Fails if the batch
 /// is dropped at the deadline.
 async fn wait_for_backlog(
-    shell: &Shell,
+    server: &Server,
     batch: &Result<Waiting, Rejected>,
     deadline: Instant,
 ) -> Result<(), ProduceError> {
@@ -183,9 +181,7 @@ async fn wait_for_backlog(
         return Ok(());
     }
 
-    let mut actions = Actions::default();
-    let ended = replica.when_backlog_ends(&mut actions);
-    actions.run(&shell.notifiers);
+    let ended = server.cluster().act(|actions| replica.when_backlog_ends(actions));
 
     let is_late = tokio::time::timeout_at(deadline, ended).await.is_err();
     if is_late && may_be_dropped {
@@ -204,20 +200,20 @@ fn submit(
 ) -> Answer {
     let Submission { partitions, options, timeout, throttle_time_ms, is_unanswered } = submission;
     let submitted = batches.into_iter().map(|batch| match batch {
-        Ok(batch) => Ok(submit_batch(&context.shell, &options, batch, actions)),
+        Ok(batch) => Ok(submit_batch(&context.server, &options, batch, actions)),
         Err(Rejected::Shortage(replica, shortage)) => Ok(submit_shortage(&replica, &options, shortage, actions)),
         Err(Rejected::Error(error)) => Err(error),
     });
     let submitted = submitted.collect();
 
     if is_unanswered {
-        return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.shell), submitted)));
+        return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.server), submitted)));
     }
     context.respond_later(answer(context.clone(), partitions, submitted, timeout, throttle_time_ms))
 }
 
 /// Submits a batch to its replica, if the disk still has space for it.
-fn submit_batch(shell: &Shell, options: &ProduceOptions, reserved: Reserved, actions: &mut Actions) -> Submitted {
+fn submit_batch(server: &Server, options: &ProduceOptions, reserved: Reserved, actions: &mut Actions) -> Submitted {
     let Reserved { batch: Validated { target, records, objection }, reservations } = reserved;
     let ReadyBatch { bytes, header, bad_timestamps } = records;
     let replica = &target.replica;
@@ -225,7 +221,7 @@ fn submit_batch(shell: &Shell, options: &ProduceOptions, reserved: Reserved, act
     // Other batches may have taken the free space since this one was checked.
     let mut write = None;
     if replica.serving().is_some() {
-        match shell.node.admit_records(replica.key(), bytes.len() as u64) {
+        match server.node().admit_records(replica.key(), bytes.len() as u64) {
             Ok(admitted) => write = Some(admitted),
             Err(reason) => return submit_shortage(replica, options, Shortage::Disk(reason), actions),
         }
@@ -233,7 +229,7 @@ fn submit_batch(shell: &Shell, options: &ProduceOptions, reserved: Reserved, act
 
     let records = header.count.unsigned_abs().into();
     let volume = Volume { topic_id: replica.key().topic_id, bytes: bytes.len() as u64, records };
-    shell.metrics.records_in.fetch_add(records, Ordering::Relaxed);
+    server.telemetry().metrics().records_in.fetch_add(records, Ordering::Relaxed);
 
     let request = Request::Produce {
         batch: bytes,

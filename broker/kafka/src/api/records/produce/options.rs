@@ -72,7 +72,7 @@ impl ProduceOptions {
             has_dead_letters: context.client.is_delegated && context.client_id.as_deref() == Some(LETTER_CLIENT_ID),
             has_many_producers,
             timeout_ms,
-            clock: context.shell.clock(),
+            clock: context.server.clock(),
         }
     }
 

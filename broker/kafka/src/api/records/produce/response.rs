@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use highwater_core::data::{self, Appended, BatchRejection};
+use highwater_features::server::Server;
 use highwater_node::{DiskReservation, Leader, ReplicaError, Reply, narrow_reply};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -14,7 +15,6 @@ use highwater_protocol::message::produce_response::{
 };
 use highwater_services::base::by_topic::ByTopic;
 use highwater_services::base::traffic::{Direction, Volume};
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -64,7 +64,7 @@ pub(super) async fn answer(
                     match deadline.wait(&context, (&name, topic_id, index), reply).await {
                         None => Err(not_yet_durable()),
                         Some(reply) => {
-                            outcome(&context.shell, reply, volume, || log_start(&context, &name, topic_id, index))
+                            outcome(&context.server, reply, volume, || log_start(&context, &name, topic_id, index))
                         }
                     }
                 }
@@ -77,7 +77,7 @@ pub(super) async fn answer(
             if response.error_code == ErrorCode::NotLeaderOrFollower.number() {
                 let until = *leader_deadline.get_or_insert_with(|| Instant::now() + NEW_LEADER_WAIT);
                 // Boxed, because this is rare and would make each response larger.
-                let successor = Box::pin(new_leader(&context.shell, &name, topic_id, index, until)).await;
+                let successor = Box::pin(new_leader(&context.server, &name, topic_id, index, until)).await;
                 if let Some(Leader { node_id: leader_id, epoch }) = successor
                     && context.version >= NAMES_LEADERS
                 {
@@ -98,11 +98,14 @@ pub(super) async fn answer(
 }
 
 /// Returns the first error of a request without a response.
-pub(super) async fn first_error(shell: Arc<Shell>, batches: Vec<Result<Submitted, ProduceError>>) -> Option<ErrorCode> {
+pub(super) async fn first_error(
+    server: Arc<Server>,
+    batches: Vec<Result<Submitted, ProduceError>>,
+) -> Option<ErrorCode> {
     for batch in batches {
         let written = match batch {
             Err(error) => Err(error),
-            Ok(Submitted { reply, volume, _reservations }) => outcome(&shell, reply.await, volume, || -1),
+            Ok(Submitted { reply, volume, _reservations }) => outcome(&server, reply.await, volume, || -1),
         };
         if let Err(error) = written {
             return Some(error.code);
@@ -113,14 +116,14 @@ pub(super) async fn first_error(shell: Arc<Shell>, batches: Vec<Result<Submitted
 
 /// Interprets a replica's reply to a batch, and counts a written batch as traffic of its topic.
 fn outcome(
-    shell: &Shell,
+    server: &Server,
     reply: Result<data::Reply, ReplicaError>,
     volume: Volume,
     log_start: impl Fn() -> i64,
 ) -> Result<Appended, ProduceError> {
     match reply.and_then(narrow_reply::<_, Result<Appended, BatchRejection>>) {
         Ok(Ok(appended)) => {
-            shell.metrics.traffic.count(&shell.node, Direction::In, volume);
+            server.telemetry().metrics().traffic.count(server.node(), Direction::In, volume);
             Ok(appended)
         }
         Ok(Err(rejection)) => Err(ProduceError::from_machine(rejection, log_start)),
@@ -148,7 +151,7 @@ fn not_yet_durable() -> ProduceError {
 
 /// Returns the log start of a partition, or -1.
 fn log_start(context: &RequestContext, name: &str, id: Uuid, partition: i32) -> i64 {
-    let image = context.shell.image();
+    let image = context.server.image();
     let replica = context.rights(&image).replica(Operation::Write, name, id, partition).ok();
     replica.and_then(|replica| replica.serving()).map_or(-1, |serving| serving.view.log_start.0)
 }

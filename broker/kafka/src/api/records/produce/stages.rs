@@ -15,6 +15,7 @@ use std::sync::Arc;
 use bytes::BytesMut;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Objection, Shortage};
+use highwater_features::server::Server;
 use highwater_node::{Clock, DiskReservation, Replica};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -22,7 +23,6 @@ use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
 use highwater_protocol::records::compression::{Compression, window_bytes};
 use highwater_services::base::sharing::CallerId;
 use highwater_services::prefix_limits::DiskClaim;
-use highwater_services::shell::Shell;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -160,10 +160,10 @@ impl Stage {
         bytes: BytesMut,
         options: &ProduceOptions,
     ) -> Result<Self, Rejected> {
-        let shell = &rights.context.shell;
+        let server = &rights.context.server;
         let target = Target::find(rights, name, options)?;
         let config = options.config(&target.replica);
-        let checked = Checked::new(shell, target, bytes, &config, options)?;
+        let checked = Checked::new(server, target, bytes, &config, options)?;
 
         // The name is copied only for a batch that needs slow work.
         let schema_topic = config.schemas.validates().then(|| {
@@ -186,7 +186,7 @@ impl Stage {
         };
 
         if let Some(topic) = schema_topic
-            && !passes_at_once(shell, topic, &config, (&records.header, &records.bytes))
+            && !passes_at_once(server, topic, &config, (&records.header, &records.bytes))
         {
             return Ok(Self::Prepared(Prepared { target, records, schema_topic: Some(topic.into()) }));
         }
@@ -196,7 +196,7 @@ impl Stage {
             return Ok(Self::Reserved(Reserved { batch, reservations: Vec::new() }));
         }
         let claim = DiskClaim::new(rights.image, batch.target.replica.key(), &config, batch.records.bytes.len());
-        match claim.reserve_at_once(shell) {
+        match claim.reserve_at_once(server.cluster()) {
             Some(reservations) => Ok(Self::Reserved(Reserved { batch, reservations })),
             None => Ok(Self::Validated(batch)),
         }
@@ -206,13 +206,13 @@ impl Stage {
 impl Checked {
     /// Checks the free disk space, and the header, CRC and size of a batch.
     fn new(
-        shell: &Shell,
+        server: &Server,
         mut target: Target,
         mut bytes: BytesMut,
         config: &TopicConfig,
         options: &ProduceOptions,
     ) -> Result<Self, Rejected> {
-        if let Some(reason) = shell.node.why_no_space(target.replica.key()) {
+        if let Some(reason) = server.node().why_no_space(target.replica.key()) {
             return Err(Rejected::Shortage(target.replica, Shortage::Disk(reason)));
         }
 
@@ -234,42 +234,42 @@ impl Checked {
         context: &RequestContext,
         options: &ProduceOptions,
     ) -> Result<Prepared, Rejected> {
-        let shell = &context.shell;
+        let server = &context.server;
         if !self.is_heavy {
             decompression_budget::wait().await;
             let config = options.config(&self.target.replica);
-            self = match self.attempt(&config, shell.clock(), WorkLimit::Small)? {
+            self = match self.attempt(&config, server.clock(), WorkLimit::Small)? {
                 Attempt::Done(prepared) => return Ok(prepared),
                 Attempt::NeedsMoreWork(checked) => checked,
             };
         }
 
         let producer = context.caller_id(&self.target.replica.key().topic);
-        self = match self.attempt_on_heavy_thread(shell, options, producer, WorkLimit::Usual).await? {
+        self = match self.attempt_on_heavy_thread(server, options, producer, WorkLimit::Usual).await? {
             Attempt::Done(prepared) => return Ok(prepared),
             Attempt::NeedsMoreWork(checked) => checked,
         };
 
         // This may take seconds. All such batches count as one caller, so they leave half of the threads to others.
         let huge_batches = CallerId::new("", "huge batches", ());
-        let attempt = self.attempt_on_heavy_thread(shell, options, huge_batches, WorkLimit::Unlimited).await?;
+        let attempt = self.attempt_on_heavy_thread(server, options, huge_batches, WorkLimit::Unlimited).await?;
         let Attempt::Done(prepared) = attempt else { unreachable!("no batch needs more than unlimited work") };
         Ok(prepared)
     }
 
     async fn attempt_on_heavy_thread(
         self,
-        shell: &Shell,
+        server: &Server,
         options: &ProduceOptions,
         caller: CallerId,
         work_limit: WorkLimit,
     ) -> Result<Attempt, Rejected> {
         let config = options.config(&self.target.replica);
-        let clock = shell.clock();
+        let clock = server.clock();
         let work_bytes = memory_needed(&config);
         let window_bytes = window_bytes(&self.bytes);
         let work = move || self.attempt(&config, clock, work_limit);
-        let attempt = shell.heavy.run_with_window(caller, work_bytes, window_bytes, work).await;
+        let attempt = server.limits().heavy().run_with_window(caller, work_bytes, window_bytes, work).await;
         // A panic there closes the connection, as it does on this thread.
         attempt.expect("preparing the records must not panic")
     }
@@ -304,11 +304,11 @@ impl Prepared {
 
 impl Validated {
     /// Reserves disk space within the limits of the topic's prefixes. A batch with an objection needs none.
-    pub(super) async fn reserve(mut self, shell: &Shell, deadline: Instant) -> Reserved {
+    pub(super) async fn reserve(mut self, server: &Server, deadline: Instant) -> Reserved {
         let mut reservations = Vec::new();
         if self.objection.is_none() {
             let ReadyBatch { bytes, header, .. } = &self.records;
-            match disk_limit::reserve(shell, &self.target.replica, *header, bytes, deadline).await {
+            match disk_limit::reserve(server, &self.target.replica, *header, bytes, deadline).await {
                 Ok(reserved) => reservations = reserved,
                 Err(objection) => self.objection = Some(Box::new(objection)),
             }

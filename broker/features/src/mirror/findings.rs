@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_core::controller::holdings::Holding;
 use highwater_protocol::mirror::Severity;
 
-use crate::feature_state::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
+use super::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
 
 /// A problem that a mirror reports to its operator. The most severe ones sort first.
 #[derive(Clone, PartialEq, Eq, Debug)]

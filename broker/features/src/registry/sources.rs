@@ -6,17 +6,20 @@ use highwater_core::controller::registry::{Definition, Reference, Registry, Regi
 use highwater_schema::Source;
 use highwater_schema::limits::{NESTING, SOURCES};
 
-use super::invalid_schema;
+use super::service::invalid_schema;
 
 /// Returns the schemas that these references lead to, each name once, and after the schemas that it references. If a
 /// name leads to several versions of a subject, the first counts, as in Java's client and in ours.
-pub fn collect<'a>(registry: &'a Registry, references: &'a [Reference]) -> Result<Vec<Source<'a>>, RegistryError> {
+pub(super) fn collect<'a>(
+    registry: &'a Registry,
+    references: &'a [Reference],
+) -> Result<Vec<Source<'a>>, RegistryError> {
     let mut walk = Walk { registry, versions_may_differ: true, seen: HashMap::new(), sources: Vec::new() };
     walk.visit(references, 1).map(|()| walk.sources)
 }
 
 /// Returns the newest version of each referenced schema name, unordered, if any name resolves to several versions.
-pub fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
+pub(super) fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option<Vec<Source<'a>>> {
     let mut by_name: HashMap<&str, (i32, &str)> = HashMap::new();
     let mut seen = HashSet::new();
     let mut unvisited = Vec::from_iter(references);
@@ -33,7 +36,7 @@ pub fn newest<'a>(registry: &'a Registry, references: &'a [Reference]) -> Option
 }
 
 /// Checks that no name leads to two texts. Every change of an Avro type changes its bytes, and Python's client takes the last.
-pub fn check_one_version_each(registry: &Registry, references: &[Reference]) -> Result<(), RegistryError> {
+pub(super) fn check_one_version_each(registry: &Registry, references: &[Reference]) -> Result<(), RegistryError> {
     Walk { registry, versions_may_differ: false, seen: HashMap::new(), sources: Vec::new() }.visit(references, 1)
 }
 

@@ -6,10 +6,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use highwater_protocol::subscription::DeliveryState;
+use highwater_services::base::counters::Histogram;
+use highwater_services::base::page::Page;
 use parking_lot::Mutex;
-
-use crate::base::counters::Histogram;
-use crate::base::page::Page;
 
 /// The deliveries of a node, by subscription and topic.
 #[derive(Default)]

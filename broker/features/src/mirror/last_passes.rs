@@ -17,19 +17,19 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(120);
 
 /// The passes over source registries that continue between two attempts of a promotion, by mirror id.
 #[derive(Default)]
-pub struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
+pub(super) struct LastPasses(Mutex<BTreeMap<Uuid, LastPass>>);
 
 /// The mirror's revision and the source's end offsets. A pass over the registry is only valid while these stay the
 /// same.
 #[derive(PartialEq, Eq)]
-pub struct Standstill {
-    pub revision: u64,
-    pub source_ends: Vec<i64>,
+pub(super) struct Standstill {
+    pub(super) revision: u64,
+    pub(super) source_ends: Vec<i64>,
 }
 
 /// The outcome of waiting for a mirror's last copy of the schema registry.
 #[derive(PartialEq, Eq, Debug)]
-pub enum PassState {
+pub(super) enum PassState {
     Done,
     Running,
     Failed(String),
@@ -44,7 +44,7 @@ struct LastPass {
 
 impl LastPasses {
     /// Waits for the registry copy that an earlier promotion attempt started, or else runs the given one.
-    pub async fn wait(
+    pub(super) async fn wait(
         &self,
         mirror_id: Uuid,
         standstill: Standstill,

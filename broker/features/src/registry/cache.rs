@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use highwater_core::controller::registry::{Code, Definition, Registry, RegistryError};
 use highwater_schema::{Checks, Format, Schema};
+use highwater_services::base::memory::max_cache_bytes;
+use highwater_services::base::page::Page;
 use parking_lot::Mutex;
 
+use super::limits::SCHEMA_CACHE_BYTES;
 use super::sources;
-use crate::base::memory::max_cache_bytes;
-use crate::base::page::Page;
-use crate::feature_state::limits::SCHEMA_CACHE_BYTES;
 
 /// A cache of parsed schemas. The key is the address of the definition, which the entry keeps alive. So an id that gets
 /// another schema by a forced import never finds the old one.

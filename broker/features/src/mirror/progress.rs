@@ -11,26 +11,26 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::feature_state::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
+use super::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
 
 /// The minimum lag that a new leader of a mirrored partition reports, until it knows the source's end offset.
 const FIRST_LAG_MS: i64 = 1000;
 
 /// The progress of each partition, by our topic id and its number.
 #[derive(Default)]
-pub struct ProgressTable(pub Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
+pub(super) struct ProgressTable(pub(super) Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
 
 impl ProgressTable {
     /// Returns the partitions of a topic that this node leads.
-    pub fn partitions(&self, topic_id: Uuid) -> Vec<MirroredPartition> {
+    pub(super) fn partitions(&self, topic_id: Uuid) -> Vec<MirroredPartition> {
         let table = self.0.lock();
         table.range((topic_id, 0)..=(topic_id, i32::MAX)).filter_map(|(_, progress)| progress.describe()).collect()
     }
 }
 
 /// The progress of one partition, for as long as this node leads it.
-pub struct Progress {
-    pub replica: Arc<Replica<DataMachine>>,
+pub(super) struct Progress {
+    pub(super) replica: Arc<Replica<DataMachine>>,
     status: Mutex<Status>,
 }
 
@@ -41,24 +41,24 @@ struct Status {
 }
 
 impl Progress {
-    pub fn new(replica: Arc<Replica<DataMachine>>) -> Self {
+    pub(super) fn new(replica: Arc<Replica<DataMachine>>) -> Self {
         let described = MirroredPartition { partition: replica.key().partition, ..MirroredPartition::default() };
         let lag = Lag { complete_at: Instant::now(), earlier_ms: None, ends: VecDeque::new() };
         Self { replica, status: Mutex::new(Status { described, state: CopyState::Unknown, lag }) }
     }
 
-    pub fn state(&self) -> CopyState {
+    pub(super) fn state(&self) -> CopyState {
         self.status.lock().state
     }
 
-    pub fn set_state(&self, state: CopyState, error: Option<&str>) {
+    pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
         let mut status = self.status.lock();
         status.state = state;
         status.described.error = error.map(|error| format!("{error:.MIRROR_ERROR_CHARACTERS$}"));
     }
 
     /// Notes the high watermark and the last stable offset that the source has just reported.
-    pub fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
+    pub(super) fn note_source(&self, end: i64, stable_end: i64, now: Instant) {
         let copied_end = self.replica.committed().map_or(0, |view| view.high_watermark.0);
         let mut status = self.status.lock();
         status.described.source_end = end;
@@ -68,15 +68,15 @@ impl Progress {
     }
 
     /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
-    pub fn begin_with_lag(&self, ms: i64) {
+    pub(super) fn begin_with_lag(&self, ms: i64) {
         self.status.lock().lag.earlier_ms.get_or_insert(ms.max(FIRST_LAG_MS));
     }
 
-    pub fn add_copied_bytes(&self, bytes: usize) {
+    pub(super) fn add_copied_bytes(&self, bytes: usize) {
         self.status.lock().described.copied_bytes += bytes as i64;
     }
 
-    pub fn set_missed_offsets(&self, count: i64) {
+    pub(super) fn set_missed_offsets(&self, count: i64) {
         self.status.lock().described.missed_offsets = count;
     }
 

@@ -1,16 +1,23 @@
 //! The status of the backups of state and groups, and the lock that serializes restores.
 
+use std::sync::Arc;
+
 use highwater_protocol::ids::Timestamp;
+use highwater_services::bucket::Buckets;
+use highwater_services::cluster::Cluster;
+use highwater_services::security::Security;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// What this node does for backups and restores.
-#[derive(Default)]
+/// The backups and restores of a node: the services that they use, and the state that they share.
 pub struct Backups {
-    pub status: Mutex<BackupStatus>,
+    pub(super) cluster: Cluster,
+    pub(super) security: Arc<Security>,
+    pub(super) buckets: Arc<Buckets>,
+    pub(super) status: Mutex<BackupStatus>,
     /// Serializes restores, so that only one at a time writes plans.
-    pub lock: tokio::sync::Mutex<()>,
-    pub kept: tokio::sync::Mutex<KeptWarnings>,
+    pub(super) lock: tokio::sync::Mutex<()>,
+    pub(super) kept: tokio::sync::Mutex<KeptWarnings>,
 }
 
 /// The status of the backups of state and groups. All fields are `None` while another node leads the controller.
@@ -25,6 +32,17 @@ pub struct BackupStatus {
 }
 
 impl Backups {
+    pub(crate) fn new(cluster: &Cluster, security: &Arc<Security>, buckets: &Arc<Buckets>) -> Self {
+        Self {
+            cluster: cluster.clone(),
+            security: Arc::clone(security),
+            buckets: Arc::clone(buckets),
+            status: Mutex::default(),
+            lock: tokio::sync::Mutex::default(),
+            kept: tokio::sync::Mutex::default(),
+        }
+    }
+
     pub fn status(&self) -> BackupStatus {
         self.status.lock().clone()
     }
@@ -32,7 +50,7 @@ impl Backups {
 
 /// The backup warnings that `cluster health` last got, and when it asked.
 #[derive(Default)]
-pub struct KeptWarnings {
-    pub asked_at: Option<Instant>,
-    pub warnings: Vec<String>,
+pub(super) struct KeptWarnings {
+    pub(super) asked_at: Option<Instant>,
+    pub(super) warnings: Vec<String>,
 }
