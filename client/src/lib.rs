@@ -21,8 +21,6 @@ mod connection;
 pub mod consumer;
 mod coordinator;
 mod denial;
-#[doc(hidden)]
-pub mod embedded;
 mod error;
 #[cfg(test)]
 mod fake_broker;
@@ -30,6 +28,8 @@ mod fetched;
 pub mod group;
 mod handler;
 pub mod hooks;
+#[doc(hidden)]
+pub mod internal;
 mod probe;
 pub mod producer;
 mod property;

@@ -539,7 +539,7 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         }),
         question(ApiKey::RestoreBackup, &[ALTER_CLUSTER], |to, _| {
             to.ask(&RestoreBackupRequest {
-                operation: highwater_client::embedded::RestoreOperation::Verify as i8,
+                operation: highwater_client::internal::RestoreOperation::Verify as i8,
                 ..Default::default()
             })
         }),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use highwater_client::StartFrom;
-use highwater_client::embedded::{self, Target};
+use highwater_client::internal::{self, Target};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_protocol::error_code::ErrorCode;
@@ -28,7 +28,7 @@ async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMir
     let mut calls = Vec::new();
     for node in nodes {
         let request = |_| DescribeMirrorsRequest { name: Some(mirror.name.clone()), include_partitions: true };
-        let call = embedded::call(&client, Target::Broker(node), 0, request);
+        let call = internal::call(&client, Target::Broker(node), 0, request);
         calls.push(tokio::time::timeout(PROMOTION_REPORT_WAIT, call));
     }
 
@@ -73,7 +73,7 @@ pub(super) async fn source_ends(
 ) -> Result<ByPartition<Result<i64, String>>, String> {
     let client = source.client().await?;
     let names: Vec<&str> = topics.iter().map(String::as_str).collect();
-    let (metadata, errors) = embedded::metadata(&client, Some(&names)).await.map_err(|error| error.to_string())?;
+    let (metadata, errors) = internal::metadata(&client, Some(&names)).await.map_err(|error| error.to_string())?;
     if let Some((topic, code)) = errors.iter().find(|(_, code)| *code != ErrorCode::UnknownTopicOrPartition) {
         return Err(format!("the source answers {code} for topic {topic}"));
     }
@@ -96,7 +96,7 @@ pub(super) async fn source_ends(
 
 /// Returns the topics of the source that the mirror selects, and has not created.
 pub(super) async fn uncopied_topics(shell: &Shell, source: &Source, mirror: &Mirror) -> Result<Vec<String>, String> {
-    let (metadata, _) = embedded::metadata(&source.client().await?, None).await.map_err(|error| error.to_string())?;
+    let (metadata, _) = internal::metadata(&source.client().await?, None).await.map_err(|error| error.to_string())?;
     let image: &Image = &shell.image();
     let mut names: Vec<String> = metadata.topics.into_keys().collect();
     names.retain(|name| source.settings.wants_topic(name) && !image.mirrors.has_had(&mirror.name, name));

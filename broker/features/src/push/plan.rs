@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::controller::subscriptions::{DeliverySettings, SigningKey, Subscription};

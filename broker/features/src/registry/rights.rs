@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::hash::Hash;
 use std::sync::Arc;
 
-use highwater_client::embedded::{explain_denial, explain_subject_denial};
+use highwater_client::internal::{explain_denial, explain_subject_denial};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::registry::{
     Code, Definition, Reference, RegistryError, StoredSchema, SubjectName, VersionName,

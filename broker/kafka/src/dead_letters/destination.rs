@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use highwater_client::admin::NewTopic;
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_client::{Acks, Client, ErrorCode, Producer};
 use highwater_core::config::declared::share_coordinator::LETTER_AUTO_CREATE_TOPICS;
 use highwater_core::config::declared::topic::LETTER_GROUP_ENABLE;

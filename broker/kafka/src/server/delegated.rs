@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use highwater_client::embedded::Duplex;
+use highwater_client::internal::Duplex;
 use highwater_core::controller::security::NODE_PRINCIPAL;
 use highwater_core::controller::subscriptions::Owner;
 use highwater_protocol::user_group::TokenGroups;

@@ -5,7 +5,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use highwater_client::embedded::Duplex;
+use highwater_client::internal::Duplex;
 use highwater_protocol::wire::Chunk;
 use highwater_services::base::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
 use highwater_services::base::sockets::ClientSocket;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use highwater_client::embedded::Duplex;
+use highwater_client::internal::Duplex;
 use highwater_kafka::peer::limits::SILENCE_GRACE;
 use highwater_kafka::server::limits::HANDSHAKE_TIME;
 use highwater_services::base::budget::{Claim, Socket};

@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, HeaderName};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
-use highwater_client::embedded::{Target, call};
+use highwater_client::internal::{Target, call};
 use highwater_core::controller::logins::{LoginUpdate, Renewal, StoredLogin};
 use highwater_core::controller::{Request, requests};
 use highwater_core::rejection::Rejection;

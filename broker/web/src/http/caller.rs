@@ -8,7 +8,7 @@ use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
 use axum::http::{Uri, Version};
 use highwater_client::Client;
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_features::record_schemas::{Decoder, SchemaIds};
 use highwater_kafka::server::delegated::{Delegate, Delegation};
 use highwater_protocol::acl::{Operation, ResourceType};

@@ -10,7 +10,7 @@ use std::task::{Context, Poll, ready};
 use axum::Router;
 use axum::body::{Body, HttpBody};
 use bytes::Bytes;
-use highwater_client::embedded::Duplex;
+use highwater_client::internal::Duplex;
 use highwater_kafka::peer::limits::SILENCE_GRACE;
 use highwater_kafka::server::operator;
 use highwater_kafka::server::proxy::{self, ProxyError};

@@ -8,7 +8,7 @@ mod topic;
 mod wire;
 
 use highwater_client::Client;
-use highwater_client::embedded::{self, Target};
+use highwater_client::internal::{self, Target};
 use highwater_protocol::message::DescribeNodesRequest;
 
 use crate::confirm;
@@ -41,7 +41,7 @@ async fn connect_and_check_build(connect: &Connect) -> Result<Client, Failure> {
 
     // Every client may send this request. It fails with Apache Kafka, which can be measured too.
     let request = |_| DescribeNodesRequest { only_http_port: true, ..Default::default() };
-    let response = embedded::call(&client, Target::Any, i16::MAX, request).await;
+    let response = internal::call(&client, Target::Any, i16::MAX, request).await;
     if response.is_ok_and(|node| node.is_unoptimized) {
         let warning = "the cluster runs an unoptimized build, which is several times slower; measure a release build";
         confirm::warn(&[warning.to_owned()]);

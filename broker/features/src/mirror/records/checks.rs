@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use futures_util::future::join_all;
-use highwater_client::embedded::BrokerConnection;
+use highwater_client::internal::BrokerConnection;
 use highwater_core::data::mirror::{Position, Stop, StopReason};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::ids::Offset;

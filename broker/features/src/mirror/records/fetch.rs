@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_client::embedded::BrokerConnection;
+use highwater_client::internal::BrokerConnection;
 use highwater_core::data::mirror::{Fetched, Position};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;

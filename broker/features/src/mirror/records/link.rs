@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_client::Client;
-use highwater_client::embedded::BrokerConnection;
+use highwater_client::internal::BrokerConnection;
 use highwater_core::data::mirror::Fetched;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::mirror::CopyState;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use highwater_client::{Client, Metadata, embedded};
+use highwater_client::{Client, Metadata, internal};
 use highwater_core::controller::mirrors::Mirror;
 use highwater_core::data::mirror::{MirrorRequest, Stop, StopReason};
 use highwater_protocol::error_code::ErrorCode;
@@ -123,7 +123,7 @@ impl Task {
         let mut names: Vec<&str> = partitions.iter().map(|partition| &*partition.topic).collect();
         names.sort_unstable();
         names.dedup();
-        let (metadata, errors) = match embedded::metadata(&client, Some(&names)).await {
+        let (metadata, errors) = match internal::metadata(&client, Some(&names)).await {
             Ok((metadata, errors)) => (metadata, errors.into_iter().collect()),
             Err(error) => return self.retry_all(partitions, &error.to_string()),
         };

@@ -2,7 +2,7 @@
 
 use highwater_client::Client;
 use highwater_client::admin::{ConfigEntry, ConfigResource};
-use highwater_client::embedded::{self, Target, call};
+use highwater_client::internal::{self, Target, call};
 use highwater_core::config::declared::security::SASL_ENABLED_MECHANISMS;
 use highwater_core::config::describe::BrokerSettings;
 use highwater_core::config::{Value, table};
@@ -127,7 +127,7 @@ impl Pass<'_> {
             self.note(Severity::Info, FindingKind::Feature, "old clients", message);
         }
 
-        let (metadata, _) = embedded::metadata(client, Some(&[])).await?;
+        let (metadata, _) = internal::metadata(client, Some(&[])).await?;
         let Some(broker) = metadata.brokers.first() else { return Ok(()) };
         self.check_service(&broker.host);
         let entries = client.admin().describe_configs(&ConfigResource::Broker(broker.id), None, false).await?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use highwater_client::embedded::{self, Target, call};
+use highwater_client::internal::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom};
 use highwater_core::queue::{FailedRange, Origin};
 use highwater_protocol::error_code::ErrorCode;
@@ -73,7 +73,7 @@ struct QueueDetails {
 impl Pass<'_> {
     /// Returns the groups that the mirror copies. A broker that fails does not hide those of the others.
     pub(super) async fn read_groups(&self, client: &Client) -> Result<Vec<SourceGroup>, String> {
-        let (metadata, _) = embedded::metadata(client, Some(&[])).await.map_err(|error| error.to_string())?;
+        let (metadata, _) = internal::metadata(client, Some(&[])).await.map_err(|error| error.to_string())?;
         let requests = metadata.brokers.iter().map(|broker| self.read_coordinator(client, broker.id)).collect();
 
         let mut groups = Vec::new();
@@ -167,7 +167,7 @@ impl Pass<'_> {
         let request = |version| offset_fetch_request(ids, version);
         let response = call(client, Target::Broker(broker), WITH_NAMES, request).await?;
         let takes_several = !response.groups.is_empty();
-        let answers = if takes_several { response.groups } else { vec![embedded::offset_fetch_group(response)] };
+        let answers = if takes_several { response.groups } else { vec![internal::offset_fetch_group(response)] };
 
         let mut groups = Vec::new();
         for answer in answers {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
-use highwater_client::{Client, StartFrom, Topic, embedded};
+use highwater_client::{Client, StartFrom, Topic, internal};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
@@ -112,7 +112,7 @@ impl Pass<'_> {
         }
 
         // The ids are read after the offsets, so that none of those belongs to a topic that was created again.
-        let (metadata, _) = embedded::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
+        let (metadata, _) = internal::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
 
         let mut saved_groups = Vec::new();
         for SourceGroup { id, origin, has_had_consumers, offsets } in groups {

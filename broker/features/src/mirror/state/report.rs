@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_client::embedded::{Target, call};
+use highwater_client::internal::{Target, call};
 use highwater_client::{Client, Topic};
 use highwater_common::units::human_size;
 use highwater_core::controller::mirrors::Mirror;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use highwater_client::embedded::{self, Target, call};
+use highwater_client::internal::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom, Topic};
 use highwater_core::config::declared::broker::{DEFAULT_REPLICATION_FACTOR, LOG_FREE_SPACE_FLOOR_BYTES};
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
@@ -145,7 +145,7 @@ fn local_starts_request(topics: &BTreeMap<&str, Vec<i32>>, version: i16) -> List
 /// Returns the size of each partition's largest replica.
 async fn sizes(client: &Client) -> Result<ByPartition, Error> {
     let mut sizes = ByPartition::new();
-    let (metadata, _) = embedded::metadata(client, Some(&[])).await?;
+    let (metadata, _) = internal::metadata(client, Some(&[])).await?;
     for broker in metadata.brokers {
         let dirs = client.admin().describe_log_dirs(broker.id).await?;
         for replica in dirs.into_iter().flat_map(|dir| dir.replicas) {

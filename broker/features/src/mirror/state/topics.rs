@@ -1,7 +1,7 @@
 //! Creates the source's topics here, and keeps their partitions and settings up to date.
 
 use highwater_client::admin::ConfigEntry;
-use highwater_client::{Client, Kind, Topic, embedded};
+use highwater_client::{Client, Kind, Topic, internal};
 use highwater_core::config::Settings;
 use highwater_core::config::declared::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use highwater_core::config::declared::topic_tiering::REMOTE_STORAGE_ENABLE;
@@ -64,7 +64,7 @@ impl Pass<'_> {
 
     /// Returns the source's topics that the mirror has to create or to keep up, sorted.
     pub(super) async fn list_topics(&self, client: &Client) -> Result<Vec<Topic>, String> {
-        let (metadata, errors) = embedded::metadata(client, None).await.map_err(|error| error.to_string())?;
+        let (metadata, errors) = internal::metadata(client, None).await.map_err(|error| error.to_string())?;
         let image = self.shell.image();
         for (name, code) in errors.iter().filter(|(name, _)| self.copies_topic(&image, name)) {
             self.fail(format_args!("the source answers {code} for topic {name}"));

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use highwater_client::embedded::{RestoreOperation, explain_denial};
+use highwater_client::internal::{RestoreOperation, explain_denial};
 use highwater_core::controller::restore::Step;
 use highwater_core::rejection::Rejection;
 use highwater_features::backup::{Restore, back_up_before_trim, make_step};

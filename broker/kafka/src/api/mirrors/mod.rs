@@ -4,7 +4,7 @@ pub(super) mod alter;
 pub(super) mod describe;
 mod settings;
 
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;
 use highwater_services::security::access::Resource;

@@ -1,6 +1,6 @@
 //! A client that sets up work for the nodes becomes its owner, and needs rights that outlast its login.
 
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_core::controller::subscriptions::Owner;
 use highwater_core::rejection::Rejection;
 use highwater_protocol::acl::Operation;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use highwater_client::embedded::explain_denial;
+use highwater_client::internal::explain_denial;
 use highwater_core::controller::subscriptions::{
     self, CONFLICT, Edit, Edited, SECRET_BYTES, SECRET_URL, URL, is_public_setting, not_found, origin_of,
 };

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use highwater_client::embedded::BrokerConnection;
+use highwater_client::internal::BrokerConnection;
 use highwater_client::{Client, Isolation, StartFrom};
 use highwater_common::position::instant;
 use highwater_common::units;

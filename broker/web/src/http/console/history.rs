@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use highwater_client::embedded::{Target, call};
+use highwater_client::internal::{Target, call};
 use highwater_common::json::console::{LoadHistory, Sample};
 use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
 use highwater_protocol::api::ApiKey;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::embedded::{Target, call};
+use highwater_client::internal::{Target, call};
 use highwater_common::json::console::{Lag, LagHistory, TimedLag};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::message::DescribeLoadRequest;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use highwater_client::Client;
-use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
+use highwater_client::internal::{AbortedTransactions, BrokerConnection};
 use highwater_common::json::api::Failure;
 use highwater_common::position::Position;
 use highwater_core::controller::image::Topic;

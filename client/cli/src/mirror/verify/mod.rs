@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, stream};
 use highwater_client::Client;
 use highwater_client::admin::{Mirror, MirroredTopic};
-use highwater_client::embedded::with_cached_leaders;
+use highwater_client::internal::with_cached_leaders;
 use highwater_common::mirror::FindingKind;
 use highwater_common::units;
 
