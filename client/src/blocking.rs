@@ -21,10 +21,15 @@ enum Transport {
     Tls(Box<StreamOwned<ClientConnection, TcpStream>>),
 }
 
-impl Client {
+/// Internal methods of [`Client`] that open blocking connections.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait ClientExt {
     /// Opens a connection of its own to an address, with the TLS and the login of this client.
-    #[doc(hidden)]
-    pub async fn open_blocking(&self, address: &str) -> Result<BlockingStream> {
+    async fn open_blocking(&self, address: &str) -> Result<BlockingStream>;
+}
+
+impl ClientExt for Client {
+    async fn open_blocking(&self, address: &str) -> Result<BlockingStream> {
         let cannot_connect = |error| connect_error(address, error);
         let mut failure = connect_error(address, "the name has no address");
         for candidate in lookup_host(address).await.map_err(cannot_connect)? {

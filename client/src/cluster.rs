@@ -1,6 +1,6 @@
 //! The client's view of a cluster: its brokers, the leader of each partition, and one connection per broker.
 
-mod builder;
+pub(crate) mod builder;
 mod needs;
 mod silence;
 #[cfg(test)]

@@ -86,7 +86,6 @@ pub struct Error {
 }
 
 /// For the archive: a stored batch that a consumer has to skip to get any further. Not a stable API.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct UnreadableBatch {
     pub partition: i32,
@@ -120,12 +119,6 @@ impl Error {
     pub(crate) fn with_unreadable_batch(mut self, batch: UnreadableBatch) -> Self {
         self.unreadable = Some(Arc::new(batch));
         self
-    }
-
-    /// Returns the batch at which a consumer has stopped, if that is the error.
-    #[doc(hidden)]
-    pub fn unreadable_batch(&self) -> Option<&UnreadableBatch> {
-        self.unreadable.as_deref()
     }
 
     /// If the broker denied something, says that this operation was wanted, as in "orders may not write to topic payments".
@@ -192,6 +185,18 @@ impl Error {
     /// although its commit failed.
     pub fn possibly_written(&self) -> bool {
         self.possibly_written
+    }
+}
+
+/// Internal methods of [`Error`] that return details of a failed fetch.
+pub trait ErrorExt {
+    /// Returns the batch at which a consumer has stopped, if that is the error.
+    fn unreadable_batch(&self) -> Option<&UnreadableBatch>;
+}
+
+impl ErrorExt for Error {
+    fn unreadable_batch(&self) -> Option<&UnreadableBatch> {
+        self.unreadable.as_deref()
     }
 }
 

@@ -1,18 +1,42 @@
-//! For a client that runs inside a broker: it reaches the brokers by other ways than their advertised addresses, or only at
-//! addresses that the broker allows.
+//! Items for Highwater's own broker, command line and archive. They are not a stable API, and may change in any release.
+//!
+//! This is the crate's only hidden module. Internal methods of public types are in the traits whose names end in `Ext`.
+//! Each trait stands beside the private state that it needs.
+
+pub mod suggestion;
 
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::Request;
 
+pub use crate::admin::configs::AdminSynonymsExt;
+pub use crate::admin::epochs::AdminEpochsExt;
 pub use crate::admin::restore_operation::RestoreOperation;
+pub use crate::blocking::{BlockingStream, ClientExt};
+pub use crate::cluster::builder::ClientBuilderExt;
 use crate::cluster::{Client, Metadata};
 use crate::connection::Connection;
 pub use crate::connection::route::{Connector, Duplex, Gate, Opening, Resolving};
 pub use crate::consumer::aborted::AbortedTransactions;
+pub use crate::consumer::ahead::ConsumerAheadExt;
+pub use crate::consumer::exact::ConsumerExactExt;
 pub use crate::denial::{explain_denial, explain_subject_denial};
 use crate::error::Result;
+pub use crate::error::{ErrorExt, UnreadableBatch};
 pub use crate::group::offsets::offset_fetch_group;
+pub use crate::probe::{Probe, Prober};
+pub use crate::property::javas_name;
+pub use crate::queue::received::ReceivedExt;
+#[cfg(feature = "registry")]
+pub use crate::registry::{
+    builder::RegistryBuilderExt,
+    codec::{CodecExt, RegistrySourcesExt},
+    pace::Pace,
+    requests::{RegistryExt, SubjectList},
+};
+pub use crate::sasl::SaslExt;
+pub use crate::share::ShareConsumerExt;
+pub use crate::tls::TlsExt;
 
 /// Which broker gets a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

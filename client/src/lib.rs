@@ -42,8 +42,6 @@ mod sasl;
 mod share;
 mod stall;
 mod statistics;
-#[doc(hidden)]
-pub mod suggestion;
 mod supervision;
 #[cfg(test)]
 mod test_records;
@@ -54,13 +52,9 @@ mod trace;
 #[cfg(any(feature = "json", feature = "protobuf"))]
 mod typed;
 
-#[doc(hidden)]
-pub use blocking::BlockingStream;
 pub use bootstrap::bootstrap_addresses;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
 pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
-#[doc(hidden)]
-pub use error::UnreadableBatch;
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
 pub use handler::WorkError;
@@ -68,14 +62,10 @@ pub use highwater_protocol::error_code::ErrorCode;
 pub use highwater_protocol::records::compression::Compression;
 pub use highwater_protocol::records::record::Header;
 pub use hooks::Hooks;
-#[doc(hidden)]
-pub use probe::{Probe, Prober};
 pub use producer::{
     Acks, Delivery, Partitioner, Producer, ProducerBuilder, Transaction, TransactionalProducer,
     TransactionalProducerBuilder, TryEnqueue,
 };
-#[doc(hidden)]
-pub use property::javas_name;
 pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use share::{AcquireMode, ShareConsumer, ShareConsumerBuilder, ShareRecord};

@@ -5,7 +5,7 @@
 mod line;
 mod receipt;
 mod receive;
-mod received;
+pub(crate) mod received;
 mod settle;
 
 use std::collections::HashMap;

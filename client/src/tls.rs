@@ -87,37 +87,6 @@ impl Tls {
         self
     }
 
-    /// Keeps the CAs and the certificate, but expects the name of the host that the client connects to.
-    #[doc(hidden)]
-    pub fn for_other_hosts(self) -> Self {
-        Self { server_name: None, accepts_any_host: false, ..self }
-    }
-
-    /// Returns these TLS settings as properties that work on another host: PEM text without passwords instead of files.
-    #[doc(hidden)]
-    pub fn as_properties(&self) -> Result<Vec<(String, String)>> {
-        let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
-        let ca_passwords = Passwords { store: self.ca_password.text(), key: None };
-
-        let mut properties = Vec::new();
-        if let Some(source) = &self.ca {
-            let certificates = read_from(source, |store| store.certificates(&ca_passwords))?;
-            properties.push(("ssl.ca.pem".to_owned(), pem::certificates(&certificates)));
-        }
-        if let Some(source) = &self.certificate {
-            let chain = read_from(source, |store| store.chain(&passwords))?;
-            properties.push(("ssl.certificate.pem".to_owned(), pem::certificates(&chain)));
-        }
-        if let Some(source) = &self.key {
-            let key = read_from(source, |store| store.key(&passwords))?;
-            properties.push(("ssl.key.pem".to_owned(), pem::key(&key)));
-        }
-        if self.accepts_any_host {
-            properties.push(("ssl.endpoint.identification.algorithm".to_owned(), "none".to_owned()));
-        }
-        Ok(properties)
-    }
-
     /// Sets a property by the name of librdkafka or of Kafka's Java client.
     pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<()> {
         let file = if value.is_empty() { None } else { Some(Source::File(PathBuf::from(value))) };
@@ -212,6 +181,44 @@ impl Tls {
         };
         let given = source.read()?.certificates(&Passwords { store: self.ca_password.text(), key: None });
         given.and_then(|given| Trust::new(given, provider)).map_err(|why| format!("{source}: {why}"))
+    }
+}
+
+/// Internal methods of [`Tls`] that prepare its settings for other hosts.
+pub trait TlsExt {
+    /// Keeps the CAs and the certificate, but expects the name of the host that the client connects to.
+    fn for_other_hosts(self) -> Self;
+
+    /// Returns these TLS settings as properties that work on another host: PEM text without passwords instead of files.
+    fn as_properties(&self) -> Result<Vec<(String, String)>>;
+}
+
+impl TlsExt for Tls {
+    fn for_other_hosts(self) -> Self {
+        Self { server_name: None, accepts_any_host: false, ..self }
+    }
+
+    fn as_properties(&self) -> Result<Vec<(String, String)>> {
+        let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
+        let ca_passwords = Passwords { store: self.ca_password.text(), key: None };
+
+        let mut properties = Vec::new();
+        if let Some(source) = &self.ca {
+            let certificates = read_from(source, |store| store.certificates(&ca_passwords))?;
+            properties.push(("ssl.ca.pem".to_owned(), pem::certificates(&certificates)));
+        }
+        if let Some(source) = &self.certificate {
+            let chain = read_from(source, |store| store.chain(&passwords))?;
+            properties.push(("ssl.certificate.pem".to_owned(), pem::certificates(&chain)));
+        }
+        if let Some(source) = &self.key {
+            let key = read_from(source, |store| store.key(&passwords))?;
+            properties.push(("ssl.key.pem".to_owned(), pem::key(&key)));
+        }
+        if self.accepts_any_host {
+            properties.push(("ssl.endpoint.identification.algorithm".to_owned(), "none".to_owned()));
+        }
+        Ok(properties)
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use highwater_client::{Client, ConsumerBuilder, ProducerBuilder, javas_name, suggestion};
+use highwater_client::internal::{javas_name, suggestion};
+use highwater_client::{Client, ConsumerBuilder, ProducerBuilder};
 use highwater_text::properties::{self, Property};
 use highwater_text::providers::{self, Providers};
 

@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use highwater_client::internal::ClientBuilderExt;
 use highwater_client::{
     Client, ClientBuilder, ConsumerBuilder, Kind, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls,
 };

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use highwater_client::internal::ClientBuilderExt;
 use highwater_client::{ClientBuilder, Sasl};
 use highwater_common::sso::{DeviceClient, SignOnOffer, fetch_json};
 use highwater_common::units;

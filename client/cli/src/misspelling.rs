@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigResource};
-use highwater_client::suggestion;
+use highwater_client::internal::suggestion;
 
 use crate::bench::Bench;
 use crate::connect::Connect;

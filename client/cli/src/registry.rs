@@ -6,8 +6,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use highwater_client::Sasl;
+use highwater_client::internal::{ClientBuilderExt, Prober, RegistryBuilderExt, TlsExt};
 use highwater_client::registry::{Registry, RegistryBuilder};
-use highwater_client::{Prober, Sasl};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::{DescribeClusterRequest, DescribeNodesRequest};
 

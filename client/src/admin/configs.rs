@@ -157,29 +157,6 @@ impl Admin {
         Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
     }
 
-    /// Returns some settings of each topic as one broker sees them: first the value in force, and then that of each source, the
-    /// nearest first and under its name there.
-    #[doc(hidden)]
-    pub async fn describe_topic_synonyms(
-        &self,
-        broker: i32,
-        topics: &[String],
-        keys: &[String],
-    ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
-        let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
-        let results = self.describe_synonyms(broker, &resources, keys).await?;
-        let results = in_order(topics, results, |result| result.resource_name.clone());
-        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
-    }
-
-    /// Returns some settings of a broker, in the form of [`Admin::describe_topic_synonyms`].
-    #[doc(hidden)]
-    pub async fn describe_broker_synonyms(&self, broker: i32, keys: &[String]) -> Result<Vec<ConfigEntry>> {
-        let resources = [ConfigResource::Broker(broker)];
-        let results = self.describe_synonyms(broker, &resources, keys).await?;
-        self.entries(&resources[0], results.into_iter().next().ok_or_else(missing_result)?)
-    }
-
     async fn describe_synonyms(
         &self,
         broker: i32,
@@ -307,6 +284,42 @@ impl Admin {
             result.error_message.as_deref(),
         );
         checked.needs(&self.client, Operation::AlterConfigs, "")
+    }
+}
+
+/// Internal methods of [`Admin`] that list the sources of settings.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait AdminSynonymsExt {
+    /// Returns some settings of each topic as one broker sees them: first the value in force, and then that of each source, the
+    /// nearest first and under its name there.
+    async fn describe_topic_synonyms(
+        &self,
+        broker: i32,
+        topics: &[String],
+        keys: &[String],
+    ) -> Result<Vec<Result<Vec<ConfigEntry>>>>;
+
+    /// Returns some settings of a broker, in the form of [`Admin::describe_topic_synonyms`].
+    async fn describe_broker_synonyms(&self, broker: i32, keys: &[String]) -> Result<Vec<ConfigEntry>>;
+}
+
+impl AdminSynonymsExt for Admin {
+    async fn describe_topic_synonyms(
+        &self,
+        broker: i32,
+        topics: &[String],
+        keys: &[String],
+    ) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
+        let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
+        let results = self.describe_synonyms(broker, &resources, keys).await?;
+        let results = in_order(topics, results, |result| result.resource_name.clone());
+        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
+    }
+
+    async fn describe_broker_synonyms(&self, broker: i32, keys: &[String]) -> Result<Vec<ConfigEntry>> {
+        let resources = [ConfigResource::Broker(broker)];
+        let results = self.describe_synonyms(broker, &resources, keys).await?;
+        self.entries(&resources[0], results.into_iter().next().ok_or_else(missing_result)?)
     }
 }
 

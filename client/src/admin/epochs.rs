@@ -10,10 +10,15 @@ use super::Admin;
 use crate::cluster::{Needs, Topic};
 use crate::error::{Result, check_code};
 
-impl Admin {
+/// Internal methods of [`Admin`] that look up leader epochs.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait AdminEpochsExt {
     /// Returns the offset after the last record of an epoch, by partition. It is -1 if the log has never reached that epoch.
-    #[doc(hidden)]
-    pub async fn epoch_ends(&self, topic: &Topic, epochs: &[(i32, i32)]) -> Result<BTreeMap<i32, i64>> {
+    async fn epoch_ends(&self, topic: &Topic, epochs: &[(i32, i32)]) -> Result<BTreeMap<i32, i64>>;
+}
+
+impl AdminEpochsExt for Admin {
+    async fn epoch_ends(&self, topic: &Topic, epochs: &[(i32, i32)]) -> Result<BTreeMap<i32, i64>> {
         let mut leaders: BTreeMap<i32, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
         for &(partition, leader_epoch) in epochs {
             // With it, a leader that was replaced rejects the request.

@@ -2,8 +2,8 @@
 
 mod acls;
 mod cluster;
-mod configs;
-mod epochs;
+pub(crate) mod configs;
+pub(crate) mod epochs;
 mod events;
 mod failed_records;
 mod group_configs;

@@ -1,7 +1,6 @@
 //! The operations of the RestoreBackup request, which the client and the broker share.
 
 /// What a RestoreBackup request asks for.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RestoreOperation {
     /// List the backups.

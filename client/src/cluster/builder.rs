@@ -151,37 +151,6 @@ impl ClientBuilder {
         Ok(self)
     }
 
-    /// Checks each connection's address and cluster id with `gate`.
-    #[doc(hidden)]
-    pub fn gate(mut self, gate: Arc<Gate>) -> Self {
-        self.settings.gate = Some(gate);
-        self
-    }
-
-    /// Whether a setting or the bootstrap list turns on TLS.
-    #[doc(hidden)]
-    pub fn has_tls(&self) -> bool {
-        self.settings.tls.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_tls)
-    }
-
-    /// Whether a setting or the bootstrap list turns on the login.
-    #[doc(hidden)]
-    pub fn has_login(&self) -> bool {
-        self.settings.sasl.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_login)
-    }
-
-    /// Whether a setting or the bootstrap list names a user, a password or a token.
-    #[doc(hidden)]
-    pub fn has_secret(&self) -> bool {
-        self.settings.sasl.has_secret() || Bootstrap::parse(&self.bootstrap).is_ok_and(|list| list.login.is_some())
-    }
-
-    /// Returns the addresses of the bootstrap list.
-    #[doc(hidden)]
-    pub fn bootstrap_servers(&self) -> Result<Vec<String>> {
-        Ok(Bootstrap::parse(&self.bootstrap)?.addresses)
-    }
-
     fn protocol_of_bootstrap(&self) -> Option<Protocol> {
         Bootstrap::parse(&self.bootstrap).ok()?.protocol
     }
@@ -215,12 +184,6 @@ impl ClientBuilder {
         Ok(addresses)
     }
 
-    /// Checks the settings, and returns a prober that uses them to connect to single addresses.
-    #[doc(hidden)]
-    pub fn prober(mut self) -> Result<Prober> {
-        Ok(Prober { bootstrap: self.check()?, settings: self.settings })
-    }
-
     /// Asks a bootstrap address for the brokers, and connects to each at its advertised address.
     ///
     /// Fails if none of them is reachable; the error then lists the reason for each.
@@ -249,14 +212,6 @@ impl ClientBuilder {
         Ok(client)
     }
 
-    /// Asks the broker that this client runs in for the others. Uses no address, no TLS and no login.
-    #[doc(hidden)]
-    pub async fn connect_through(self, connector: Connector) -> Result<Client> {
-        let client = self.build(Vec::new(), Some(connector));
-        client.refresh_metadata(Some(&[]), false).await?;
-        Ok(client)
-    }
-
     fn build(self, bootstrap: Vec<String>, connector: Option<Connector>) -> Client {
         Client {
             trusts_cached_leaders: false,
@@ -277,6 +232,64 @@ impl ClientBuilder {
                 next_broker: AtomicUsize::new(0),
             }),
         }
+    }
+}
+
+/// Internal methods of [`ClientBuilder`] that inspect its settings, or connect in other ways.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait ClientBuilderExt {
+    /// Checks each connection's address and cluster id with `gate`.
+    fn gate(self, gate: Arc<Gate>) -> Self;
+
+    /// Whether a setting or the bootstrap list turns on TLS.
+    fn has_tls(&self) -> bool;
+
+    /// Whether a setting or the bootstrap list turns on the login.
+    fn has_login(&self) -> bool;
+
+    /// Whether a setting or the bootstrap list names a user, a password or a token.
+    fn has_secret(&self) -> bool;
+
+    /// Returns the addresses of the bootstrap list.
+    fn bootstrap_servers(&self) -> Result<Vec<String>>;
+
+    /// Checks the settings, and returns a prober that uses them to connect to single addresses.
+    fn prober(self) -> Result<Prober>;
+
+    /// Asks the broker that this client runs in for the others. Uses no address, no TLS and no login.
+    async fn connect_through(self, connector: Connector) -> Result<Client>;
+}
+
+impl ClientBuilderExt for ClientBuilder {
+    fn gate(mut self, gate: Arc<Gate>) -> Self {
+        self.settings.gate = Some(gate);
+        self
+    }
+
+    fn has_tls(&self) -> bool {
+        self.settings.tls.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_tls)
+    }
+
+    fn has_login(&self) -> bool {
+        self.settings.sasl.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_login)
+    }
+
+    fn has_secret(&self) -> bool {
+        self.settings.sasl.has_secret() || Bootstrap::parse(&self.bootstrap).is_ok_and(|list| list.login.is_some())
+    }
+
+    fn bootstrap_servers(&self) -> Result<Vec<String>> {
+        Ok(Bootstrap::parse(&self.bootstrap)?.addresses)
+    }
+
+    fn prober(mut self) -> Result<Prober> {
+        Ok(Prober { bootstrap: self.check()?, settings: self.settings })
+    }
+
+    async fn connect_through(self, connector: Connector) -> Result<Client> {
+        let client = self.build(Vec::new(), Some(connector));
+        client.refresh_metadata(Some(&[]), false).await?;
+        Ok(client)
     }
 }
 

@@ -10,20 +10,26 @@ use crate::error::Result;
 use crate::group::{OffsetAndMetadata, TopicPartition};
 use crate::record::ConsumerRecord;
 
-impl Consumer {
+/// Internal methods of [`Consumer`] that read ahead of the processed records.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait ConsumerAheadExt {
     /// Like [`Consumer::poll`], but the records of earlier calls do not become processed, so they are not committed.
-    #[doc(hidden)]
-    pub async fn poll_ahead(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
+    async fn poll_ahead(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>>;
+
+    /// Marks the returned records before these offsets as processed. For `max.poll.interval.ms`, this counts as a poll.
+    ///
+    /// Ignores an offset that the consumer has not reached: after a rebalance, those records are returned again.
+    fn mark_processed(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>);
+}
+
+impl ConsumerAheadExt for Consumer {
+    async fn poll_ahead(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
         self.unprocessed.sort_unstable();
         self.unprocessed.dedup();
         self.take_records(limit, wait).await
     }
 
-    /// Marks the returned records before these offsets as processed. For `max.poll.interval.ms`, this counts as a poll.
-    ///
-    /// Ignores an offset that the consumer has not reached: after a rebalance, those records are returned again.
-    #[doc(hidden)]
-    pub fn mark_processed(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
+    fn mark_processed(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
         self.shared.note_poll(Instant::now(), false);
 
         let mut partitions = self.shared.partitions.lock();

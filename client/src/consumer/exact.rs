@@ -13,11 +13,25 @@ use crate::error::Result;
 use crate::fetched::partitions::{PartitionState, Shared};
 use crate::group::{OffsetAndMetadata, TopicPartition};
 
-impl Consumer {
+/// Internal methods of [`Consumer`] that serve a caller that keeps its own offsets.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait ConsumerExactExt {
     /// Reads committed records from these partitions, offsets and epochs on. It reports OFFSET_OUT_OF_RANGE, and stays where
     /// it is, if an offset does not exist, the log was truncated below it, or the topic has another id.
-    #[doc(hidden)]
-    pub fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self {
+    fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self;
+
+    /// Returns each partition with its next offset and the epoch of the batch before that.
+    fn exact_positions(&self) -> Vec<(i32, i64, i32)>;
+
+    /// Returns whether the group has accepted this consumer, with or without partitions.
+    fn is_member(&self) -> bool;
+
+    /// Tries once to commit offsets, also of the partitions of other members.
+    async fn commit_for_all(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()>;
+}
+
+impl ConsumerExactExt for Consumer {
+    fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self {
         let (name, topic_id) = topic;
         let states = positions.iter().map(|&(partition, offset, epoch)| PartitionState {
             position_epoch: epoch,
@@ -32,9 +46,7 @@ impl Consumer {
         Self::new(shared, events, None, tokio::spawn(fetcher.run()).abort_handle())
     }
 
-    /// Returns each partition with its next offset and the epoch of the batch before that.
-    #[doc(hidden)]
-    pub fn exact_positions(&self) -> Vec<(i32, i64, i32)> {
+    fn exact_positions(&self) -> Vec<(i32, i64, i32)> {
         self.shared
             .partitions
             .lock()
@@ -43,15 +55,11 @@ impl Consumer {
             .collect()
     }
 
-    /// Returns whether the group has accepted this consumer, with or without partitions.
-    #[doc(hidden)]
-    pub fn is_member(&self) -> bool {
+    fn is_member(&self) -> bool {
         self.group().is_ok_and(|group| group.identity.lock().epoch >= 0)
     }
 
-    /// Tries once to commit offsets, also of the partitions of other members.
-    #[doc(hidden)]
-    pub async fn commit_for_all(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
+    async fn commit_for_all(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
         self.group()?.commit_for_all(offsets).await
     }
 }

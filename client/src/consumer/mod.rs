@@ -1,9 +1,9 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
 pub(crate) mod aborted;
-mod ahead;
+pub(crate) mod ahead;
 mod builder;
-mod exact;
+pub(crate) mod exact;
 mod fetcher;
 mod membership;
 #[cfg(test)]

@@ -73,16 +73,6 @@ impl Received {
         self.partitions.iter().map(|(_, partition)| partition.records.len()).sum()
     }
 
-    /// Returns whether a batch is compressed, so that decoding may take long.
-    #[doc(hidden)]
-    pub fn is_compressed(&self) -> bool {
-        let mut batches = self.partitions.iter().flat_map(|(_, partition)| {
-            let mut left = partition.records.clone();
-            std::iter::from_fn(move || Batch::split_off(&mut left).ok())
-        });
-        batches.any(|batch| batch.header.compression() != Ok(crate::Compression::None))
-    }
-
     /// Returns the receipts of all records, without decoding them.
     pub fn receipts(&self) -> impl Iterator<Item = Receipt> {
         self.attempts().map(|(receipt, _)| receipt)
@@ -111,6 +101,22 @@ impl Received {
                 ReceivedRecord { topic: Arc::clone(&topic), receipt, attempt, record }
             })
         })
+    }
+}
+
+/// Internal methods of [`Received`] that inspect its batches.
+pub trait ReceivedExt {
+    /// Returns whether a batch is compressed, so that decoding may take long.
+    fn is_compressed(&self) -> bool;
+}
+
+impl ReceivedExt for Received {
+    fn is_compressed(&self) -> bool {
+        let mut batches = self.partitions.iter().flat_map(|(_, partition)| {
+            let mut left = partition.records.clone();
+            std::iter::from_fn(move || Batch::split_off(&mut left).ok())
+        });
+        batches.any(|batch| batch.header.compression() != Ok(crate::Compression::None))
     }
 }
 

@@ -89,26 +89,6 @@ impl RegistryBuilder {
         }
     }
 
-    /// Makes each connection go to an address that a gate has checked.
-    #[doc(hidden)]
-    pub fn gate(mut self, gate: Arc<Gate>) -> Self {
-        self.settings.gate = Some(gate);
-        self
-    }
-
-    /// Makes the requests take turns with those of other clients.
-    #[doc(hidden)]
-    pub fn pace(mut self, pace: Arc<Pace>) -> Self {
-        self.settings.pace = Some(pace);
-        self
-    }
-
-    /// Returns the host of each URL, and whether it has `https`.
-    #[doc(hidden)]
-    pub fn hosts(&self) -> impl Iterator<Item = (&str, bool)> {
-        self.urls.iter().map(|url| (url.host.as_str(), url.is_https))
-    }
-
     /// Checks the settings. The first request opens a connection.
     pub fn build(mut self) -> Result<Registry> {
         let Settings { tls, login, connect_timeout, request_timeout, .. } = &mut self.settings;
@@ -117,6 +97,34 @@ impl RegistryBuilder {
         tls.check().map_err(config_error)?;
         login.iter().try_for_each(Sasl::check).map_err(config_error)?;
         Ok(Registry::new(Servers::new(self.urls, self.settings)))
+    }
+}
+
+/// Internal methods of [`RegistryBuilder`] that inspect or restrict its connections.
+pub trait RegistryBuilderExt {
+    /// Makes each connection go to an address that a gate has checked.
+    fn gate(self, gate: Arc<Gate>) -> Self;
+
+    /// Makes the requests take turns with those of other clients.
+    fn pace(self, pace: Arc<Pace>) -> Self;
+
+    /// Returns the host of each URL, and whether it has `https`.
+    fn hosts(&self) -> impl Iterator<Item = (&str, bool)>;
+}
+
+impl RegistryBuilderExt for RegistryBuilder {
+    fn gate(mut self, gate: Arc<Gate>) -> Self {
+        self.settings.gate = Some(gate);
+        self
+    }
+
+    fn pace(mut self, pace: Arc<Pace>) -> Self {
+        self.settings.pace = Some(pace);
+        self
+    }
+
+    fn hosts(&self) -> impl Iterator<Item = (&str, bool)> {
+        self.urls.iter().map(|url| (url.host.as_str(), url.is_https))
     }
 }
 

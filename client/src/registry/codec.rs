@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::cache::{Cache, Keep};
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::objects::{Definition, Reference, context_of, in_context};
-use super::requests::Registry;
+use super::requests::{Registry, RegistryExt};
 use crate::ConsumerRecord;
 
 const SCHEMA_CACHE_BYTES: usize = 64 << 20;
@@ -138,20 +138,6 @@ impl Codec {
         Ok(!self.is_of_keys(id).await?)
     }
 
-    /// Whether an id belongs to a subject that ends in `-key`.
-    #[doc(hidden)]
-    pub async fn is_of_keys(&self, id: i32) -> Result<bool> {
-        let fetch = || async { Ok(self.visible_subjects(id).await?.iter().any(|subject| subject.ends_with("-key"))) };
-        self.caches.key_ids.get((self.context.clone(), id), fetch, keep_if_true).await
-    }
-
-    /// Returns the subjects that have a schema, as far as this client may see them.
-    #[doc(hidden)]
-    pub async fn subjects(&self, name: SchemaId) -> Result<Vec<String>> {
-        let (id, _) = self.find(name).await?;
-        self.visible_subjects(id).await
-    }
-
     /// Returns the subjects that have an id, as far as this client may see them.
     async fn visible_subjects(&self, id: i32) -> Result<Vec<String>> {
         match self.registry.subjects_of(self.context.as_deref(), id).await {
@@ -181,29 +167,6 @@ impl Codec {
         Ok(Encoder { id: version.id, schema: Arc::new(schema), message: None, branches: None })
     }
 
-    /// Returns the schemas of all versions of a subject, oldest first, including soft-deleted ones.
-    #[doc(hidden)]
-    pub async fn versions(&self, subject: &str) -> Result<Vec<Arc<Schema>>> {
-        let subject = in_context(self.context.as_deref(), subject);
-        let mut schemas = Vec::new();
-        for number in self.registry.versions(&subject, true).await? {
-            let version = self.registry.version(&subject, Some(number), true).await?;
-            match self.registry.parse(context_of(&subject), &version.definition).await {
-                Ok(schema) => schemas.push(Arc::new(schema)),
-                // No record can be decoded with such a version either.
-                Err(error) if matches!(error.kind(), RegistryErrorKind::Schema | RegistryErrorKind::NotFound) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(schemas)
-    }
-
-    /// Returns a parsed schema. Errors are those of [`Codec::decode`].
-    #[doc(hidden)]
-    pub async fn schema(&self, name: SchemaId) -> Result<Arc<Schema>> {
-        Ok(self.find(name).await?.1)
-    }
-
     async fn find(&self, name: SchemaId) -> Result<Known> {
         let known = self.caches.schemas.get((self.context.clone(), name), || self.fetch(name), keep_schema).await;
         known.map_err(|error| error.about(format_args!("schema {name}")))
@@ -223,6 +186,53 @@ impl Codec {
             Err(error) if error.kind() == RegistryErrorKind::NotFound => Err(unusable(error)),
             parsed => Ok((id, Arc::new(parsed?))),
         }
+    }
+}
+
+/// Internal methods of [`Codec`] that look up schemas and their subjects.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait CodecExt {
+    /// Whether an id belongs to a subject that ends in `-key`.
+    async fn is_of_keys(&self, id: i32) -> Result<bool>;
+
+    /// Returns the subjects that have a schema, as far as this client may see them.
+    async fn subjects(&self, name: SchemaId) -> Result<Vec<String>>;
+
+    /// Returns the schemas of all versions of a subject, oldest first, including soft-deleted ones.
+    async fn versions(&self, subject: &str) -> Result<Vec<Arc<Schema>>>;
+
+    /// Returns a parsed schema. Errors are those of [`Codec::decode`].
+    async fn schema(&self, name: SchemaId) -> Result<Arc<Schema>>;
+}
+
+impl CodecExt for Codec {
+    async fn is_of_keys(&self, id: i32) -> Result<bool> {
+        let fetch = || async { Ok(self.visible_subjects(id).await?.iter().any(|subject| subject.ends_with("-key"))) };
+        self.caches.key_ids.get((self.context.clone(), id), fetch, keep_if_true).await
+    }
+
+    async fn subjects(&self, name: SchemaId) -> Result<Vec<String>> {
+        let (id, _) = self.find(name).await?;
+        self.visible_subjects(id).await
+    }
+
+    async fn versions(&self, subject: &str) -> Result<Vec<Arc<Schema>>> {
+        let subject = in_context(self.context.as_deref(), subject);
+        let mut schemas = Vec::new();
+        for number in self.registry.versions(&subject, true).await? {
+            let version = self.registry.version(&subject, Some(number), true).await?;
+            match self.registry.parse(context_of(&subject), &version.definition).await {
+                Ok(schema) => schemas.push(Arc::new(schema)),
+                // No record can be decoded with such a version either.
+                Err(error) if matches!(error.kind(), RegistryErrorKind::Schema | RegistryErrorKind::NotFound) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(schemas)
+    }
+
+    async fn schema(&self, name: SchemaId) -> Result<Arc<Schema>> {
+        Ok(self.find(name).await?.1)
     }
 }
 
@@ -283,11 +293,23 @@ impl Registry {
         let sources: Vec<_> = sources.iter().map(|(name, text)| Source { name, text }).collect();
         Schema::parse(definition.format, &definition.text, &sources, Checks::Syntax).map_err(unusable)
     }
+}
 
+/// Internal methods of [`Registry`] that resolve the references of schemas.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait RegistrySourcesExt {
     /// Returns name and text of these references and of theirs, each after those that it needs. `local` may know a subject's
     /// version that the registry does not have yet.
-    #[doc(hidden)]
-    pub async fn sources(
+    async fn sources(
+        &self,
+        context: Option<&str>,
+        references: &[Reference],
+        local: impl Fn(&str, i32) -> Option<Definition>,
+    ) -> Result<Vec<(String, String)>>;
+}
+
+impl RegistrySourcesExt for Registry {
+    async fn sources(
         &self,
         context: Option<&str>,
         references: &[Reference],

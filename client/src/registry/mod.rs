@@ -3,13 +3,13 @@
 //! [`Registry`] has one method for each request. [`Codec`] turns records into JSON and back, and caches their schemas.
 //! Neither runs the rules of a rule set.
 
-mod builder;
+pub(crate) mod builder;
 mod cache;
-mod codec;
+pub(crate) mod codec;
 mod error;
 mod objects;
-mod pace;
-mod requests;
+pub(crate) mod pace;
+pub(crate) mod requests;
 mod servers;
 
 pub use builder::RegistryBuilder;
@@ -18,8 +18,4 @@ pub use error::{RegistryError, RegistryErrorKind};
 pub use highwater_schema::Format;
 pub use highwater_schema::frame::Part;
 pub use objects::{Config, Definition, Reference, SubjectVersion, Verdict, context_of, in_context};
-#[doc(hidden)]
-pub use pace::Pace;
 pub use requests::Registry;
-#[doc(hidden)]
-pub use requests::SubjectList;

@@ -6,7 +6,6 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
 /// The turns of all clients that share it.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Pace {
     interval: Duration,

@@ -22,7 +22,6 @@ const PAGE: usize = 1000;
 const MAX_LIST_BYTES: usize = 256 << 20;
 
 /// The subjects that a registry has listed.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SubjectList {
     /// In sorted order.
@@ -45,13 +44,6 @@ impl Registry {
         Self { servers: Arc::new(servers), urgency: Urgency::Awaited }
     }
 
-    /// Returns a clone that keeps to its pace also while the registry rejects nothing.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn in_background(&self) -> Self {
-        Self { urgency: Urgency::Background, ..self.clone() }
-    }
-
     /// Returns the URL that has answered last, without its login.
     pub fn url(&self) -> String {
         self.servers.url().to_string()
@@ -66,17 +58,6 @@ impl Registry {
     pub async fn cluster_id(&self) -> Result<Option<String>> {
         let answer: serde_json::Value = self.get("/v1/metadata/id").await?;
         Ok(answer["scope"]["clusters"]["kafka-cluster"].as_str().map(str::to_owned))
-    }
-
-    /// Whether the registry names a cluster of registries, which only Confluent's does.
-    #[doc(hidden)]
-    pub async fn is_confluent(&self) -> Result<bool> {
-        match self.get::<serde_json::Value>("/v1/metadata/id").await {
-            Err(error) if matches!(error.kind(), RegistryErrorKind::Unsupported | RegistryErrorKind::NotFound) => {
-                Ok(false)
-            }
-            answer => Ok(answer?["scope"]["clusters"]["schema-registry-cluster"].is_string()),
-        }
     }
 
     /// Returns the names of the formats that the registry accepts.
@@ -105,55 +86,6 @@ impl Registry {
         Ok(!names.is_empty())
     }
 
-    /// Like [`Registry::subjects`], and says whether the registry may have left some out.
-    #[doc(hidden)]
-    pub async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {
-        let own = self.context().unwrap_or_else(|| ".".to_owned());
-        let context = context.filter(|context| *context != own);
-        let query = context_query("&subjectPrefix", context);
-
-        let mut names = BTreeSet::new();
-        let mut offset = 0;
-        let mut bytes = 0;
-        let is_repeated = loop {
-            let route = format!("/subjects?deleted={with_deleted}&offset={offset}&limit={PAGE}{query}");
-            let page: Vec<String> = self.get(&route).await?;
-            offset += page.len();
-            bytes += page.iter().map(|name| name.len() + size_of::<String>()).sum::<usize>();
-            if bytes > MAX_LIST_BYTES {
-                let why = format!("the subjects of {} exceed the limit of {} MiB", self.url(), MAX_LIST_BYTES >> 20);
-                return Err(RegistryError::new(RegistryErrorKind::Protocol, why));
-            }
-
-            // A registry may send shorter pages, or all subjects each time.
-            let before = names.len();
-            let is_empty = page.is_empty();
-            names.extend(page);
-            if names.len() == before {
-                break !is_empty;
-            }
-        };
-        let warning = (is_repeated && Self::may_be_cut(names.len())).then(|| {
-            format!(
-                "the registry lists exactly {} subjects and has no further pages, so it may have left some out: if it has \
-                 more, raise its limit, which is apicurio.ccompat.max-subjects in Apicurio",
-                names.len()
-            )
-        });
-
-        // Without a prefix, some registries list all contexts.
-        let own_prefix = in_context(Some(&own), "");
-        let names = names.iter().map(|name| name.strip_prefix(&own_prefix).unwrap_or(name));
-        let names: BTreeSet<&str> = names.filter(|name| context_of(name) == context).collect();
-        Ok(SubjectList { names: names.into_iter().map(str::to_owned).collect(), warning })
-    }
-
-    /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
-    #[doc(hidden)]
-    pub fn may_be_cut(length: usize) -> bool {
-        length > 0 && length.is_multiple_of(100)
-    }
-
     /// Returns the numbers of a subject's versions.
     pub async fn versions(&self, subject: &str, with_deleted: bool) -> Result<Vec<i32>> {
         self.get(&format!("/subjects/{}/versions?deleted={with_deleted}", escaped(subject))).await
@@ -170,19 +102,6 @@ impl Registry {
     pub async fn schema(&self, context: Option<&str>, id: i32) -> Result<Definition> {
         let query = context_query("?subject", context);
         self.get(&format!("/schemas/ids/{id}{query}")).await
-    }
-
-    /// Returns the subjects that have a version with this id, live or soft-deleted.
-    #[doc(hidden)]
-    pub async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
-        #[derive(Deserialize)]
-        struct Holder {
-            subject: String,
-        }
-
-        let query = context_query("&subject", context);
-        let holders: Vec<Holder> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true{query}")).await?;
-        Ok(holders.into_iter().map(|holder| holder.subject).collect())
     }
 
     /// Returns a context and an id of the schema with a GUID: in the `preferred` context if it is there.
@@ -342,6 +261,97 @@ impl Registry {
             let why = format!("{} does not answer {method} {route} as a schema registry does: {error}", self.url());
             RegistryError::new(RegistryErrorKind::Protocol, why)
         })
+    }
+}
+
+/// Internal methods of [`Registry`] that help to copy or compare registries.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait RegistryExt {
+    /// Returns a clone that keeps to its pace also while the registry rejects nothing.
+    #[must_use]
+    fn in_background(&self) -> Self;
+
+    /// Whether the registry names a cluster of registries, which only Confluent's does.
+    async fn is_confluent(&self) -> Result<bool>;
+
+    /// Like [`Registry::subjects`], and says whether the registry may have left some out.
+    async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList>;
+
+    /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
+    fn may_be_cut(length: usize) -> bool;
+
+    /// Returns the subjects that have a version with this id, live or soft-deleted.
+    async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>>;
+}
+
+impl RegistryExt for Registry {
+    fn in_background(&self) -> Self {
+        Self { urgency: Urgency::Background, ..self.clone() }
+    }
+
+    async fn is_confluent(&self) -> Result<bool> {
+        match self.get::<serde_json::Value>("/v1/metadata/id").await {
+            Err(error) if matches!(error.kind(), RegistryErrorKind::Unsupported | RegistryErrorKind::NotFound) => {
+                Ok(false)
+            }
+            answer => Ok(answer?["scope"]["clusters"]["schema-registry-cluster"].is_string()),
+        }
+    }
+
+    async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {
+        let own = self.context().unwrap_or_else(|| ".".to_owned());
+        let context = context.filter(|context| *context != own);
+        let query = context_query("&subjectPrefix", context);
+
+        let mut names = BTreeSet::new();
+        let mut offset = 0;
+        let mut bytes = 0;
+        let is_repeated = loop {
+            let route = format!("/subjects?deleted={with_deleted}&offset={offset}&limit={PAGE}{query}");
+            let page: Vec<String> = self.get(&route).await?;
+            offset += page.len();
+            bytes += page.iter().map(|name| name.len() + size_of::<String>()).sum::<usize>();
+            if bytes > MAX_LIST_BYTES {
+                let why = format!("the subjects of {} exceed the limit of {} MiB", self.url(), MAX_LIST_BYTES >> 20);
+                return Err(RegistryError::new(RegistryErrorKind::Protocol, why));
+            }
+
+            // A registry may send shorter pages, or all subjects each time.
+            let before = names.len();
+            let is_empty = page.is_empty();
+            names.extend(page);
+            if names.len() == before {
+                break !is_empty;
+            }
+        };
+        let warning = (is_repeated && Self::may_be_cut(names.len())).then(|| {
+            format!(
+                "the registry lists exactly {} subjects and has no further pages, so it may have left some out: if it has \
+                 more, raise its limit, which is apicurio.ccompat.max-subjects in Apicurio",
+                names.len()
+            )
+        });
+
+        // Without a prefix, some registries list all contexts.
+        let own_prefix = in_context(Some(&own), "");
+        let names = names.iter().map(|name| name.strip_prefix(&own_prefix).unwrap_or(name));
+        let names: BTreeSet<&str> = names.filter(|name| context_of(name) == context).collect();
+        Ok(SubjectList { names: names.into_iter().map(str::to_owned).collect(), warning })
+    }
+
+    fn may_be_cut(length: usize) -> bool {
+        length > 0 && length.is_multiple_of(100)
+    }
+
+    async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
+        #[derive(Deserialize)]
+        struct Holder {
+            subject: String,
+        }
+
+        let query = context_query("&subject", context);
+        let holders: Vec<Holder> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true{query}")).await?;
+        Ok(holders.into_iter().map(|holder| holder.subject).collect())
     }
 }
 

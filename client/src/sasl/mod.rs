@@ -206,17 +206,6 @@ impl Sasl {
         self.is_enabled
     }
 
-    /// Returns the properties of a login with a password in memory. They have that password.
-    #[doc(hidden)]
-    pub fn as_properties(&self) -> Vec<(String, String)> {
-        let mut properties = vec![("sasl.username".to_owned(), self.user.clone())];
-        properties.extend(self.mechanism.map(|mechanism| ("sasl.mechanism".to_owned(), mechanism.name().to_owned())));
-        if let Secret::Password(password) = &self.secret {
-            properties.push(("sasl.password".to_owned(), password.clone()));
-        }
-        properties
-    }
-
     /// Returns the user name, which is empty for a login with a token.
     pub(crate) fn user(&self) -> &str {
         &self.user
@@ -262,6 +251,23 @@ impl Sasl {
 
     pub(crate) fn remember(&self, mechanism: Mechanism) {
         *self.memory.worked.lock() = Some(mechanism);
+    }
+}
+
+/// Internal methods of [`Sasl`] that export its settings.
+pub trait SaslExt {
+    /// Returns the properties of a login with a password in memory. They have that password.
+    fn as_properties(&self) -> Vec<(String, String)>;
+}
+
+impl SaslExt for Sasl {
+    fn as_properties(&self) -> Vec<(String, String)> {
+        let mut properties = vec![("sasl.username".to_owned(), self.user.clone())];
+        properties.extend(self.mechanism.map(|mechanism| ("sasl.mechanism".to_owned(), mechanism.name().to_owned())));
+        if let Secret::Password(password) = &self.secret {
+            properties.push(("sasl.password".to_owned(), password.clone()));
+        }
+        properties
     }
 }
 

@@ -225,16 +225,6 @@ impl ShareConsumer {
         self.acknowledge(record, AcknowledgeType::Renew);
     }
 
-    /// Gives back the records that a fetch has locked since the last poll. Their locks might end before the next one.
-    /// For the command line; not a stable API.
-    #[doc(hidden)]
-    pub fn give_back_buffered(&mut self) {
-        self.catch_up();
-        for record in self.take_buffered(usize::MAX) {
-            self.give_back(&record);
-        }
-    }
-
     /// Returns how long the lock of a record will last; `None` if it has ended, or if the record is acknowledged.
     ///
     /// ```no_run
@@ -600,6 +590,22 @@ impl ShareConsumer {
             self.last_retry = Some((Instant::now(), error));
         } else {
             self.error.get_or_insert(error);
+        }
+    }
+}
+
+/// Internal methods of [`ShareConsumer`] that release buffered records.
+pub trait ShareConsumerExt {
+    /// Gives back the records that a fetch has locked since the last poll. Their locks might end before the next one.
+    /// For the command line; not a stable API.
+    fn give_back_buffered(&mut self);
+}
+
+impl ShareConsumerExt for ShareConsumer {
+    fn give_back_buffered(&mut self) {
+        self.catch_up();
+        for record in self.take_buffered(usize::MAX) {
+            self.give_back(&record);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use highwater_client::internal::{Gate, Resolving};
+use highwater_client::internal::{ClientBuilderExt, Gate, RegistryBuilderExt, Resolving};
 use highwater_client::registry::{Registry, RegistryError};
 use highwater_client::{Client, ClientBuilder};
 use highwater_common::source_token;

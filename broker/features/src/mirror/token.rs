@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use highwater_bucket::s3::{Credentials, User};
 use highwater_client::ClientBuilder;
+use highwater_client::internal::ClientBuilderExt;
 use highwater_common::source_token::{SourceToken, authorities_in};
 use highwater_core::config::declared::tiering::REMOTE_CREDENTIALS;
 use highwater_core::config::tiering::BucketCredentials;

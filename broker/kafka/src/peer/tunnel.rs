@@ -6,7 +6,7 @@ use std::io;
 
 use futures_util::FutureExt as _;
 use highwater_client::Client;
-use highwater_client::internal::{Connector, Duplex};
+use highwater_client::internal::{ClientBuilderExt, Connector, Duplex};
 use highwater_node::Lane;
 use highwater_protocol::user_group::TokenGroups;
 use highwater_services::security::TOKEN_GROUP_BYTES;

@@ -1,7 +1,7 @@
 //! Reads environment variables: Highwater's own, and those of Apache Kafka's images, so that compose files for these
 //! images work unchanged.
 
-use highwater_client::suggestion::nearest;
+use highwater_client::internal::suggestion::nearest;
 use highwater_core::config::table;
 
 use super::first_users::{ADMIN, ADMIN_PASSWORD};

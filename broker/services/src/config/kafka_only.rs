@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use highwater_client::suggestion::distance;
+use highwater_client::internal::suggestion::distance;
 use highwater_text::providers;
 
 use super::of_listener::find_setting;

@@ -1,6 +1,6 @@
 //! Checks `log.level`.
 
-use highwater_client::suggestion::nearest;
+use highwater_client::internal::suggestion::nearest;
 use tracing_subscriber::EnvFilter;
 
 use super::ConfigError;

@@ -46,7 +46,7 @@ mod without_effect;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use highwater_client::suggestion::nearest;
+use highwater_client::internal::suggestion::nearest;
 use highwater_common::units;
 use highwater_core::config::declared::broker::{self, ReplicaSelector};
 use highwater_core::config::declared::coordinator::GROUP_COORDINATOR_APPEND_LINGER_MS;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use highwater_client::admin::CommittedOffset;
 use highwater_client::consumer::Fetch;
+use highwater_client::internal::ConsumerExactExt;
 use highwater_client::{Assignor, Commit, Consumer, Kind, OffsetAndMetadata, TopicPartition};
 use highwater_iceberg::Offsets;
 use tokio::sync::watch;

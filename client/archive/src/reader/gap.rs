@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_client::internal::AdminEpochsExt;
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_iceberg::{LostRange, Offsets, Position, Witness};
 

@@ -11,7 +11,8 @@ mod witness;
 use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
-use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Partition, Topic, UnreadableBatch};
+use highwater_client::internal::{AdminEpochsExt, ConsumerExactExt, ErrorExt, UnreadableBatch};
+use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Partition, Topic};
 use highwater_iceberg::{LostRange, Offsets, Position};
 use tokio::sync::mpsc;
 use tokio::time::timeout;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use highwater_client::consumer::BatchRecords;
+use highwater_client::internal::CodecExt;
 use highwater_client::registry::{Codec, RegistryErrorKind};
 use highwater_client::{Client, Isolation, StartFrom, Topic};
 use highwater_iceberg::Offsets;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_client::internal::{ConsumerExactExt, ErrorExt};
 use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Topic};
 use highwater_iceberg::Witness;
 use tokio::time::{Instant, timeout};

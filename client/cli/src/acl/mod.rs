@@ -7,7 +7,7 @@ mod terms;
 mod why;
 
 use highwater_client::admin::{Acl, Admin, Operation, Permission, WILDCARD};
-use highwater_client::suggestion;
+use highwater_client::internal::suggestion;
 use highwater_protocol::user_group::{GROUP, TOKEN_GROUP};
 use serde::Serialize;
 

@@ -1,9 +1,9 @@
 //! Reads TOML and remembers where each key is, so that a mistake has a line number. No message quotes the file's text, which may
 //! hold a password by mistake.
 
+use highwater_client::internal::suggestion;
 use std::path::Path;
 
-use highwater_client::suggestion;
 use toml::de::{DeTable, DeValue};
 
 use crate::output;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Subscription};
-use highwater_client::suggestion;
+use highwater_client::internal::{ClientBuilderExt, suggestion};
 use highwater_client::{ErrorCode, Topic};
 use highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
 use highwater_common::{quota_limits, wording};

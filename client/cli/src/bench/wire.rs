@@ -5,7 +5,8 @@ use std::io::{BufReader, IoSlice, Read, Write};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use highwater_client::{BlockingStream, Client};
+use highwater_client::Client;
+use highwater_client::internal::{BlockingStream, ClientExt};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame;

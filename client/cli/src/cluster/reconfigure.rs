@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigEntry, ConfigResource};
-use highwater_client::suggestion;
+use highwater_client::internal::suggestion;
 use highwater_common::{cleanup, node_keys};
 use serde_json::json;
 

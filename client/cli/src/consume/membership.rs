@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, Operation};
+use highwater_client::internal::ConsumerAheadExt;
 use highwater_client::{
     Client, Consumer, ConsumerBuilder, ConsumerRecord, ErrorCode, GroupProtocol, OffsetAndMetadata, StartFrom,
     TopicPartition,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigChange, FORMATS, Operation, ShareGroupOffset};
+use highwater_client::internal::ShareConsumerExt;
 use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord, StartFrom};
 use highwater_common::position::{OffsetRange, Position, check_not_deleted, reset_offsets};
 use highwater_common::subscription;

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::select_ok;
-use highwater_client::{Error, Kind, Probe, Prober};
+use highwater_client::internal::{Probe, Prober};
+use highwater_client::{Error, Kind};
 use highwater_common::health::EXPIRY_NOTICE;
 use highwater_protocol::message::{MetadataRequest, MetadataResponse};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

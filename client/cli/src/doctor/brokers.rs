@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::admin::FORMATS;
-use highwater_client::{Broker, ErrorCode, Prober};
+use highwater_client::internal::Prober;
+use highwater_client::{Broker, ErrorCode};
 use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};

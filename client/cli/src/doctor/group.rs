@@ -2,7 +2,8 @@
 
 use futures_util::future::join_all;
 use highwater_client::admin::{CommittedOffset, GroupDescription, GroupState};
-use highwater_client::{ClientBuilder, ErrorCode, Prober};
+use highwater_client::internal::Prober;
+use highwater_client::{ClientBuilder, ErrorCode};
 use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::wording;
 use highwater_protocol::message::HeartbeatRequest;

@@ -14,7 +14,8 @@ mod topic;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::{ClientBuilder, Prober};
+use highwater_client::ClientBuilder;
+use highwater_client::internal::{ClientBuilderExt, Prober};
 use highwater_common::{units, wording};
 
 use self::finding::{Check, Finding, Outcome};

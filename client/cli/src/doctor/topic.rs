@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use futures_util::future::join_all;
 use highwater_client::admin::Operation;
-use highwater_client::suggestion;
-use highwater_client::{Error, ErrorCode, Prober};
+use highwater_client::internal::{Prober, suggestion};
+use highwater_client::{Error, ErrorCode};
 use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};

@@ -1,7 +1,7 @@
 //! `group alter`: changes the settings of a group, and turns on its dead letters.
 
 use highwater_client::admin::{Admin, ConfigChange};
-use highwater_client::suggestion;
+use highwater_client::internal::suggestion;
 use highwater_common::dead_letters::{CONSENT_SETTING, COPY_SETTING, GROUP_TOPIC_SETTING, prepare_group_topic};
 use highwater_common::subscription;
 use serde_json::json;

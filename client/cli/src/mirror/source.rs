@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use highwater_client::admin::Mirror;
+use highwater_client::internal::{ClientBuilderExt, Prober, RegistryBuilderExt, SaslExt, TlsExt};
 use highwater_client::registry::Registry;
-use highwater_client::{Client, ClientBuilder, Prober, Sasl};
+use highwater_client::{Client, ClientBuilder, Sasl};
 use highwater_common::source_token::CLIENT_SECRET;
 use percent_encoding::percent_decode_str;
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use highwater_client::Client;
+use highwater_client::internal::CodecExt;
 use highwater_client::registry::{Codec, Encoder, Format, Part};
 use highwater_common::json::command_line::JsonParts;
 use highwater_common::record::CliRecord;

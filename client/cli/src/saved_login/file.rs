@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::PathBuf;
 
 use highwater_client::ClientBuilder;
+use highwater_client::internal::ClientBuilderExt;
 use ring::digest::{SHA256, digest};
 
 use super::tokens::SavedLogin;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_client::internal::{RegistryExt, RegistrySourcesExt};
 use highwater_client::registry::{
     Config, Definition, Reference, Registry, RegistryError, RegistryErrorKind, SubjectVersion, context_of, in_context,
 };

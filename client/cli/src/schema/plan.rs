@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_client::internal::RegistryExt;
 use highwater_client::registry::{
     Config, Definition, Format, Reference, Registry, SubjectVersion, context_of, in_context,
 };

@@ -1,8 +1,8 @@
 //! `schema list` and `schema get`.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_client::internal::suggestion;
 use highwater_client::registry::{Definition, Format, Registry, RegistryErrorKind, SubjectVersion};
-use highwater_client::suggestion;
 use serde_json::{Value, json};
 
 use super::{CONCURRENT_REQUESTS, RegistryTarget, VersionName, contents};

@@ -2,6 +2,7 @@
 
 use highwater_client::Result;
 use highwater_client::admin::{Admin, ClusterBackupState};
+use highwater_client::internal::AdminSynonymsExt;
 
 use super::settings::{DELETE_DELAY, Layers};
 use super::{Alteration, SOON_MS};

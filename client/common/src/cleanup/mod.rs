@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigResource};
+use highwater_client::internal::AdminSynonymsExt;
 use highwater_client::{Error, Result, Topic};
 
 pub use self::added_partitions::added_partitions_warning;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use highwater_client::admin::{Admin, FailedRecords};
 use highwater_client::consumer::Fetch;
+use highwater_client::internal::AdminEpochsExt;
 use highwater_client::{Client, Compression, ConsumerRecord, Error, Isolation};
 use tokio::time::timeout;
 use uuid::Uuid;

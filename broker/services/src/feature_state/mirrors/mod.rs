@@ -7,7 +7,7 @@ pub mod progress;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use highwater_client::registry::Pace;
+use highwater_client::internal::Pace;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_core::controller::registry::VersionName;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::extract::{Path, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
+use highwater_client::internal::ReceivedExt;
 use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
 use highwater_common::json::api::{self, ReceiptText, ReceivedTrailer, UnreadableRecord};
 use highwater_common::json::http::Format;

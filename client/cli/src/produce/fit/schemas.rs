@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use highwater_client::Client;
+use highwater_client::internal::CodecExt;
 use highwater_common::record::CliRecord;
 use highwater_schema::RecordError;
 use highwater_schema::frame::{self, Part, SchemaId};

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use highwater_client::internal::RegistryExt;
 use highwater_client::registry::{RegistryError as SourceError, RegistryErrorKind, in_context};
 use highwater_core::controller::registry::{Code, RegistryError};
 use highwater_schema::frame::SchemaId;

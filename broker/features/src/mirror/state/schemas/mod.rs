@@ -7,6 +7,7 @@ mod versions;
 use std::collections::{BTreeSet, HashSet};
 
 use highwater_client::Topic;
+use highwater_client::internal::RegistryExt;
 use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, Deletion, SubjectName, VersionName};

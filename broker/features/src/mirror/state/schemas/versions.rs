@@ -1,6 +1,7 @@
 //! Copies one version of a subject, after those that it references.
 
 use futures_util::future::BoxFuture;
+use highwater_client::internal::RegistrySourcesExt;
 use highwater_client::registry::{RegistryErrorKind, SubjectVersion, context_of};
 use highwater_core::controller::registry::{Code, RegistryError, VersionName};
 use highwater_protocol::mirror::Severity;
