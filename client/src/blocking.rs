@@ -30,7 +30,7 @@ pub trait ClientExt {
 
 impl ClientExt for Client {
     async fn open_blocking(&self, address: &str) -> Result<BlockingStream> {
-        let cannot_connect = |error| connect_error(address, error);
+        let cannot_connect = |error: std::io::Error| connect_error(address, &error).with_source(error);
         let mut failure = connect_error(address, "the name has no address");
         for candidate in lookup_host(address).await.map_err(cannot_connect)? {
             match opening::open(address, candidate, self.settings()).await {

@@ -535,12 +535,11 @@ impl Client {
                 Err(error) => Err(error),
             };
             match result {
-                Err(error) if error.is_retriable() => failures.push(error.to_string()),
+                Err(error) if error.is_retriable() => failures.push(error),
                 result => return result,
             }
         }
-        failures.dedup();
-        Err(Error::new(Kind::Connect, failures.join("; ")))
+        Err(Error::joined(Kind::Connect, &failures))
     }
 
     /// Returns the broker that this client runs in, if it does.

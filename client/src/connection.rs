@@ -63,10 +63,13 @@ pub(crate) struct Settings {
 }
 
 /// Resolves `host:port`. If the client has an address check, returns only the addresses that passed it.
-pub(crate) async fn resolve(address: &str, gate: Option<&Gate>) -> std::result::Result<Vec<SocketAddr>, String> {
+pub(crate) async fn resolve(address: &str, gate: Option<&Gate>) -> Result<Vec<SocketAddr>> {
     match gate {
-        Some(gate) => (gate.resolve)(address).await,
-        None => lookup_host(address).await.map(Iterator::collect).map_err(|error| error.to_string()),
+        Some(gate) => (gate.resolve)(address).await.map_err(|why| Error::new(Kind::Connect, why)),
+        None => match lookup_host(address).await {
+            Ok(addresses) => Ok(addresses.collect()),
+            Err(error) => Err(Error::new(Kind::Connect, error.to_string()).with_source(error)),
+        },
     }
 }
 
@@ -151,7 +154,7 @@ impl Connection {
 
     async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {
         let addresses = match timeout(settings.connect_timeout, resolve(address, settings.gate.as_deref())).await {
-            Ok(addresses) => addresses.map_err(|why| connect_error(address, why))?,
+            Ok(addresses) => addresses.map_err(|error| connect_error(address, &error).with_source_of(&error))?,
             Err(_) => {
                 let why = format!("the host name was not resolved within {:?}", settings.connect_timeout);
                 return Err(connect_error(address, why));
@@ -175,7 +178,7 @@ impl Connection {
         let address = format!("node {broker}");
         let opened = timeout(settings.connect_timeout, (connector.open)(broker)).await;
         let opened = opened.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
-        let stream = opened.map_err(|why| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}")))?;
+        let stream = opened.map_err(|error| connect_error(&address, &error).with_source(error))?;
         let connection = Self::start(tokio::io::split(stream), address, settings, None);
         let answer = connection.send(&opening::versions_request(), opening::API_VERSIONS_VERSION)?.await?;
         Ok(Self { versions: Versions::of(&answer), ..connection })
@@ -210,7 +213,7 @@ impl Connection {
                 Some(tried) = tries.join_next() => match tried {
                     Ok(Ok(connection)) => return Ok(connection),
                     Ok(Err(error)) => failures.push(error),
-                    Err(error) => failures.push(Error::new(Kind::Connect, error.to_string())),
+                    Err(error) => failures.push(Error::new(Kind::Connect, error.to_string()).with_source(error)),
                 },
                 () = sleep(NEXT_ADDRESS_DELAY), if left.len() > 0 => {}
             }
@@ -400,7 +403,7 @@ impl Connection {
 
     fn queue(&self, key: ApiKey, frame: &Encode<'_>, then: impl FnOnce(i32) -> Completion) -> Result<SentRequest> {
         let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
-        let chunks = frame(correlation_id, &self.settings.client_id).map_err(|error| self.encode_error(key, &error))?;
+        let chunks = frame(correlation_id, &self.settings.client_id).map_err(|error| self.encode_error(key, error))?;
         let bytes = chunks.iter().map(Chunk::len).sum();
         let start = Instant::now();
         self.outgoing
@@ -409,12 +412,12 @@ impl Connection {
         Ok(SentRequest { address: self.address.clone(), key, bytes, start, hooks: self.settings.hooks.clone() })
     }
 
-    fn encode_error(&self, key: ApiKey, error: &EncodeError) -> Error {
+    fn encode_error(&self, key: ApiKey, error: EncodeError) -> Error {
         let why = match error {
             EncodeError::Missing { .. } => format!("the broker at {} is too old for this request", self.address),
             _ => "cannot encode the request".to_owned(),
         };
-        Error::new(Kind::Protocol, format!("{why}: {}: {error}", key.name()))
+        Error::new(Kind::Protocol, format!("{why}: {}: {error}", key.name())).with_source(error)
     }
 }
 
@@ -424,15 +427,23 @@ fn no_address_works(name: &str, failures: &[Error]) -> Error {
         return Error::new(Kind::Connect, format!("cannot connect to {name}: the name has no address"));
     };
     let reasons: Vec<String> = failures.iter().map(Error::to_string).collect();
-    Error::new(last.kind(), reasons.join("; "))
+    Error::new(last.kind(), reasons.join("; ")).with_source_of(last)
 }
 
 pub(crate) fn disconnected(address: &str, why: &str) -> Error {
     Error::new(Kind::Disconnected, format!("the connection to {address} broke: {why}"))
 }
 
+/// Returns the error for a connection that an I/O error has ended.
+pub(crate) fn broken(address: &str, error: std::io::Error) -> Error {
+    disconnected(address, &error.to_string()).with_source(error)
+}
+
 pub(crate) fn decode<M: Message>(frame: BytesMut, version: i16, address: &str) -> Result<M> {
-    let invalid = |error| Error::new(Kind::Protocol, format!("{address}: invalid {} response: {error}", M::KEY.name()));
+    let invalid = |error| {
+        let message = format!("{address}: invalid {} response: {error}", M::KEY.name());
+        Error::new(Kind::Protocol, message).with_source(error)
+    };
     let mut reader = Reader::new(frame);
     frame::response_header(&mut reader, M::KEY, version).map_err(invalid)?;
     let body = M::decode(&mut reader, version).map_err(invalid)?;
@@ -467,7 +478,7 @@ async fn drive(
     };
 
     requests.close();
-    let error = disconnected(&address, &error.to_string());
+    let error = broken(&address, error);
     tracing::debug!(%error, "connection ended");
 
     let unanswered: Vec<PendingResponse> = in_flight.lock().drain(..).collect();

@@ -1,6 +1,8 @@
 //! Errors, sorted by what the caller can do about them.
 
+use std::fmt;
 use std::ops::Range;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use highwater_protocol::acl::Operation;
@@ -10,6 +12,9 @@ use crate::denial::{Denial, denied_type};
 
 /// The result of a call to the cluster.
 pub type Result<T> = std::result::Result<T, Error>;
+
+/// An error of any type.
+pub(crate) type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
 /// What went wrong.
 ///
@@ -62,6 +67,9 @@ pub enum Kind {
 
 /// An error of the client.
 ///
+/// Its text is complete, and includes the text of its cause. If another error caused it, such as one of I/O, TLS or
+/// decoding, [`source`](std::error::Error::source) returns that error.
+///
 /// ```no_run
 /// # use highwater_client::*;
 /// # async fn example(producer: Producer) -> Result<()> {
@@ -73,8 +81,7 @@ pub enum Kind {
 /// }
 /// # Ok(()) }
 /// ```
-#[derive(Clone, Debug, thiserror::Error)]
-#[error("{message}")]
+#[derive(Clone, Debug)]
 pub struct Error {
     kind: Kind,
     message: String,
@@ -83,6 +90,21 @@ pub struct Error {
     possibly_written: bool,
     denial: Option<Arc<Denial>>,
     unreadable: Option<Arc<UnreadableBatch>>,
+    /// Clones share the source. It is only read, so it does not keep the error from being `UnwindSafe`.
+    source: Option<Arc<AssertUnwindSafe<AnyError>>>,
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.message)
+    }
+}
+
+impl std::error::Error for Error {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        let AssertUnwindSafe(source) = self.source.as_deref()?;
+        Some(source.as_ref())
+    }
 }
 
 /// For the archive: a stored batch that a consumer has to skip to get any further. Not a stable API.
@@ -96,7 +118,35 @@ pub struct UnreadableBatch {
 
 impl Error {
     pub(crate) fn new(kind: Kind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), code: None, possibly_written: false, denial: None, unreadable: None }
+        Self {
+            kind,
+            message: message.into(),
+            code: None,
+            possibly_written: false,
+            denial: None,
+            unreadable: None,
+            source: None,
+        }
+    }
+
+    /// Joins the texts of failed attempts, without repetitions in a row. The last attempt with a source provides it.
+    pub(crate) fn joined(kind: Kind, failures: &[Self]) -> Self {
+        let mut reasons: Vec<&str> = failures.iter().map(|failure| failure.message.as_str()).collect();
+        reasons.dedup();
+        let source = failures.iter().rev().find_map(|failure| failure.source.clone());
+        Self { source, ..Self::new(kind, reasons.join("; ")) }
+    }
+
+    /// Sets the error that caused this one. The text does not change.
+    pub(crate) fn with_source(mut self, source: impl Into<AnyError>) -> Self {
+        self.source = Some(Arc::new(AssertUnwindSafe(source.into())));
+        self
+    }
+
+    /// Takes the source of an error that this one replaces.
+    pub(crate) fn with_source_of(mut self, replaced: &Self) -> Self {
+        self.source.clone_from(&replaced.source);
+        self
     }
 
     pub(crate) fn broker(code: ErrorCode, what: &str, detail: Option<&str>) -> Self {
@@ -135,7 +185,10 @@ impl Error {
     /// An error after the last retry, with the error of that retry.
     pub(crate) fn with_cause(kind: Kind, message: &str, cause: Option<&Self>) -> Self {
         match cause {
-            Some(cause) => Self { code: cause.code(), ..Self::new(kind, format!("{message}: {cause}")) },
+            Some(cause) => {
+                let error = Self::new(kind, format!("{message}: {cause}")).with_source(cause.clone());
+                Self { code: cause.code(), ..error }
+            }
             None => Self::new(kind, message),
         }
     }
@@ -221,3 +274,6 @@ pub(crate) fn describe_cause(last_error: Option<&Error>) -> String {
 pub(crate) fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::task::JoinError;
 use tracing::Instrument;
 
-use crate::error::{Error, Kind, Result};
+use crate::error::{AnyError, Error, Kind, Result};
 use crate::record::ConsumerRecord;
 
 const MAX_CONCURRENCY: usize = 10_000;
@@ -20,7 +20,6 @@ const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// The longest backoff between two attempts of a record.
 const LONGEST_PAUSE: Duration = Duration::from_secs(4);
 
-type AnyError = Box<dyn std::error::Error + Send + Sync>;
 type Call = Pin<Box<dyn Future<Output = std::result::Result<(), WorkError>> + Send>>;
 
 /// Why the function of a worker has not finished a record. `?` makes it from any error, and the record is then tried again.
@@ -35,6 +34,11 @@ impl WorkError {
     /// consumer group skips it. Both log the reason.
     pub fn reject(reason: impl Into<AnyError>) -> Self {
         Self { reason: reason.into(), is_rejection: true }
+    }
+
+    /// Returns the error of the application's function.
+    pub(crate) fn into_reason(self) -> AnyError {
+        self.reason
     }
 }
 
@@ -141,5 +145,5 @@ pub(crate) fn ends_worker(error: &Error) -> bool {
 
 /// Returns the error for a worker task that ended without a result.
 pub(crate) fn lost_task(error: JoinError) -> Error {
-    Error::new(Kind::Closed, format!("a task of the worker has ended early: {error}"))
+    Error::new(Kind::Closed, format!("a task of the worker has ended early: {error}")).with_source(error)
 }

@@ -126,61 +126,63 @@ impl Tls {
 
     /// Checks the files, so that a wrong path is an error at the start and not a broker that cannot be reached.
     pub(crate) fn check(&self) -> Result<()> {
-        if self.is_enabled { self.config().map(drop).map_err(|why| Error::new(Kind::Config, why)) } else { Ok(()) }
+        if self.is_enabled { self.config().map(drop) } else { Ok(()) }
     }
 
     /// Makes a TLS connection of a socket. The error says what is wrong.
-    pub(crate) async fn connect(
-        &self,
-        address: &str,
-        stream: TcpStream,
-    ) -> std::result::Result<TlsStream<TcpStream>, String> {
+    pub(crate) async fn connect(&self, address: &str, stream: TcpStream) -> Result<TlsStream<TcpStream>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let host = self.server_name.as_deref().unwrap_or(host);
-        let name = ServerName::try_from(host.to_owned()).map_err(|_| format!("{host} is not a host name"))?;
+        let name = ServerName::try_from(host.to_owned())
+            .map_err(|error| config_error(format!("{host} is not a host name")).with_source(error))?;
         let connector = TlsConnector::from(Arc::new(self.config()?));
-        connector.connect(name, stream).await.map_err(|error| match error.kind() {
+        connector.connect(name, stream).await.map_err(|error| {
+let error = explain(error);
+let why = match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
                 "it closed the connection during the TLS handshake: if the port has no TLS, connect without. Otherwise the broker \
                  rejects new connections: run `highwater cluster health` on its host to see why"
                     .to_owned()
             }
-            _ => explain(error).to_string(),
-        })
+_ => error.to_string(),
+};
+Error::new(Kind::Connect, why).with_source(error)
+})
     }
 
-    fn config(&self) -> std::result::Result<ClientConfig, String> {
+    fn config(&self) -> Result<ClientConfig> {
         let provider = Arc::new(crypto_provider());
         let expected = if self.accepts_any_host { Expected::AnyHost } else { Expected::NamedHost };
         let verifier = ServerVerifier { trust: Arc::new(self.trusted(&provider)?), expected };
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?;
+            .map_err(|error| config_error(error.to_string()).with_source(error))?;
         let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
         match (&self.certificate, &self.key) {
             (Some(certificate), Some(key)) => {
-                let chain = certificate.read()?.chain(&passwords).map_err(|why| format!("{certificate}: {why}"))?;
-                let secret = key.read()?.key(&passwords).map_err(|why| format!("{key}: {why}"))?;
+                let chain = read_from(certificate, |store| store.chain(&passwords))?;
+                let secret = read_from(key, |store| store.key(&passwords))?;
                 let certified = certified_key(chain, secret, &provider)
-                    .map_err(|why| format!("cannot use {certificate} with {key}: {why}"))?;
+                    .map_err(|why| config_error(format!("cannot use {certificate} with {key}: {why}")))?;
                 Ok(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified))))
             }
             (None, None) => Ok(builder.with_no_client_auth()),
-            _ => Err("a client certificate needs its private key: set both ssl.certificate.location and \
-                      ssl.key.location"
-                .to_owned()),
+            _ => Err(config_error(
+                "a client certificate needs its private key: set both ssl.certificate.location and ssl.key.location",
+            )),
         }
     }
 
-    fn trusted(&self, provider: &CryptoProvider) -> std::result::Result<Trust, String> {
+    fn trusted(&self, provider: &CryptoProvider) -> Result<Trust> {
         let Some(source) = &self.ca else {
-            let trust = Trust::new(Vec::new(), provider)?.with_system(rustls_native_certs::load_native_certs().certs);
+            let trust = Trust::new(Vec::new(), provider).map_err(config_error)?;
+            let trust = trust.with_system(rustls_native_certs::load_native_certs().certs);
             let none = "this system trusts no CA: name the CA of the brokers";
-            return if trust.is_empty() { Err(none.to_owned()) } else { Ok(trust) };
+            return if trust.is_empty() { Err(config_error(none)) } else { Ok(trust) };
         };
         let given = source.read()?.certificates(&Passwords { store: self.ca_password.text(), key: None });
-        given.and_then(|given| Trust::new(given, provider)).map_err(|why| format!("{source}: {why}"))
+        given.and_then(|given| Trust::new(given, provider)).map_err(|why| config_error(format!("{source}: {why}")))
     }
 }
 
@@ -252,18 +254,24 @@ fn crypto_provider() -> CryptoProvider {
 /// Rewrites a TLS error to say what is wrong. Other errors stay as they are.
 pub(crate) fn explain(error: io::Error) -> io::Error {
     let kind = error.kind();
-    let why = match error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) {
-        Some(whole @ TlsError::InvalidCertificate(reason)) => {
-            Flaw::of(whole).map_or_else(|| explain_certificate(reason), |flaw| format!("its certificate {flaw}"))
+    let Some(source) = error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) else { return error };
+    let why = match source {
+        TlsError::InvalidCertificate(reason) => {
+            Flaw::of(source).map_or_else(|| explain_certificate(reason), |flaw| format!("its certificate {flaw}"))
         }
-        Some(TlsError::AlertReceived(alert)) => explain_alert(*alert),
-        Some(TlsError::InvalidMessage(_)) => {
-            "it does not speak TLS: connect without TLS, or to another port".to_owned()
-        }
-        Some(other) => other.to_string(),
-        None => return error,
+        TlsError::AlertReceived(alert) => explain_alert(*alert),
+        TlsError::InvalidMessage(_) => "it does not speak TLS: connect without TLS, or to another port".to_owned(),
+        other => other.to_string(),
     };
-    io::Error::new(kind, why)
+    io::Error::new(kind, ExplainedTlsError { why, source: source.clone() })
+}
+
+/// An error of TLS, with a text that tells the user what to do.
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
+struct ExplainedTlsError {
+    why: String,
+    source: TlsError,
 }
 
 fn explain_certificate(reason: &CertificateError) -> String {
@@ -301,8 +309,12 @@ fn bare_name(presented: &str) -> Option<&str> {
 
 /// Reads a key store, and returns what `extract` takes from it.
 fn read_from<T>(source: &Source, extract: impl FnOnce(KeyStore) -> std::result::Result<T, String>) -> Result<T> {
-    let store = source.read().map_err(|why| Error::new(Kind::Config, why))?;
-    extract(store).map_err(|why| Error::new(Kind::Config, format!("{source}: {why}")))
+    let store = source.read()?;
+    extract(store).map_err(|why| config_error(format!("{source}: {why}")))
+}
+
+fn config_error(why: impl Into<String>) -> Error {
+    Error::new(Kind::Config, why)
 }
 
 fn explain_alert(alert: AlertDescription) -> String {

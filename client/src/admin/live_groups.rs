@@ -52,7 +52,9 @@ impl Admin {
             match request.await {
                 Ok(Ok(found)) => groups.extend(found),
                 Ok(Err(error)) => listed.missing.push(error),
-                Err(error) => listed.missing.push(Error::new(Kind::Closed, format!("listing groups: {error}"))),
+                Err(error) => {
+                    listed.missing.push(Error::new(Kind::Closed, format!("listing groups: {error}")).with_source(error))
+                }
             }
         }
         listed.groups = groups.into_iter().collect();

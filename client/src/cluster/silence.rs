@@ -95,7 +95,7 @@ impl Client {
     pub(super) async fn call_known_brokers<R: Request>(
         &self,
         request: &impl Fn(i16) -> R,
-        failures: &mut Vec<String>,
+        failures: &mut Vec<Error>,
     ) -> Option<Result<R::Response>> {
         let mut unasked = self.brokers_round_robin().into_iter();
         let mut calls = Vec::new();
@@ -107,7 +107,7 @@ impl Client {
 
             let time_limit = if asked.is_some() { SILENT_BROKER } else { Duration::MAX };
             match timeout(time_limit, first_to_end(&mut calls)).await {
-                Ok(Err(error)) if error.is_unanswered() => failures.push(error.to_string()),
+                Ok(Err(error)) if error.is_unanswered() => failures.push(error),
                 Ok(answer) => return Some(answer),
                 Err(_) => self.note_silence(asked?),
             }

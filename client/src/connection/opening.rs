@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 
-use super::{Settings, connect_error, decode, disconnected, read_frame};
+use super::{Settings, broken, connect_error, decode, read_frame};
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::{Attempts, Exchange, Mechanism, Refusal, log_in};
 use crate::tls;
@@ -111,7 +111,9 @@ pub(crate) async fn open(name: &str, address: SocketAddr, settings: &Settings) -
                 return Ok(Opened { stream: opening.stream, versions: opening.versions, login });
             }
             Err(Refusal::Mechanism(offered, rejected)) => attempts.refused(offered, rejected),
-            Err(Refusal::Final(error)) => return Err(login_error(error.kind(), &error.to_string())),
+            Err(Refusal::Final(error)) => {
+                return Err(login_error(error.kind(), &error.to_string()).with_source_of(&error));
+            }
         }
     }
     Err(login_error(Kind::Login, &attempts.failure()))
@@ -133,15 +135,15 @@ impl<'a> OpeningConnection<'a> {
         let time_limit = settings.connect_timeout;
         let stream = match timeout(time_limit, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => stream,
-            Ok(Err(error)) => return Err(connect_error(&shown, error)),
+            Ok(Err(error)) => return Err(connect_error(&shown, &error).with_source(error)),
             Err(_) => return Err(connect_error(&shown, format!("no response within {time_limit:?}"))),
         };
-        stream.set_nodelay(true).map_err(|error| connect_error(&shown, error))?;
+        stream.set_nodelay(true).map_err(|error| connect_error(&shown, &error).with_source(error))?;
 
         let stream = if settings.tls.is_enabled() {
             match timeout(time_limit, settings.tls.connect(name, stream)).await {
                 Ok(Ok(stream)) => Stream::Tls(Box::new(stream)),
-                Ok(Err(why)) => return Err(connect_error(&shown, why)),
+                Ok(Err(error)) => return Err(connect_error(&shown, &error).with_source_of(&error)),
                 Err(_) => return Err(connect_error(&shown, format!("no TLS handshake within {time_limit:?}"))),
             }
         } else {
@@ -163,8 +165,10 @@ impl<'a> OpeningConnection<'a> {
         let frame = match self.exchange(&request, API_VERSIONS_VERSION).await {
             Ok(frame) => frame,
             Err(error) => {
-                let why = self.explain_silence(error, address).await;
-                return Err(Error::new(Kind::Disconnected, format!("cannot connect to {}: {why}", self.name)));
+                let error = tls::explain(error);
+                let why = self.explain_silence(&error, address).await;
+                let message = format!("cannot connect to {}: {why}", self.name);
+                return Err(Error::new(Kind::Disconnected, message).with_source(error));
             }
         };
         let code = frame.get(4..6).map(|code| i16::from_be_bytes([code[0], code[1]]));
@@ -178,9 +182,9 @@ impl<'a> OpeningConnection<'a> {
     }
 
     /// Says why a server does not answer the first request.
-    async fn explain_silence(&self, error: std::io::Error, address: SocketAddr) -> String {
+    async fn explain_silence(&self, error: &std::io::Error, address: SocketAddr) -> String {
         if !matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe) {
-            return tls::explain(error).to_string();
+            return error.to_string();
         }
         if !self.settings.tls.is_enabled() && tls::is_spoken(address).await {
             return SPEAKS_TLS.to_owned();
@@ -193,7 +197,7 @@ impl<'a> OpeningConnection<'a> {
     async fn call_at<R: Request + Sync>(&mut self, request: &R, version: i16) -> Result<R::Response> {
         match self.exchange(request, version).await {
             Ok(frame) => decode(frame, version, self.name),
-            Err(error) => Err(disconnected(self.name, &tls::explain(error).to_string())),
+            Err(error) => Err(broken(self.name, tls::explain(error))),
         }
     }
 

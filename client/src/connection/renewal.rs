@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::opening::{Login, Versions};
-use super::{Completion, InFlight, Outgoing, PendingResponse, Settings, decode, disconnected, write_one};
+use super::{Completion, InFlight, Outgoing, PendingResponse, Settings, broken, decode, disconnected, write_one};
 use crate::error::{Error, Kind, Result};
 use crate::sasl::{Exchange, Mechanism, Refusal, Sasl, log_in};
 
@@ -90,12 +90,12 @@ impl<W: AsyncWrite + Unpin + Send> Exchange for SharedWire<'_, W> {
         let protocol_error = |why: String| Error::new(Kind::Protocol, format!("{address}: {}: {why}", R::KEY.name()));
         let version = versions.highest(R::KEY).map_err(protocol_error)?.min(highest);
         let chunks = frame::request(CORRELATION_ID, client_id, request, version);
-        let chunks = chunks.map_err(|error| protocol_error(error.to_string()))?;
+        let chunks = chunks.map_err(|error| protocol_error(error.to_string()).with_source(error))?;
 
         let (reply, response) = oneshot::channel();
         let completion = Completion::Response(PendingResponse { correlation_id: CORRELATION_ID, reply });
         let written = write_one(self.write, Outgoing { chunks, completion }, self.in_flight).await;
-        written.map_err(|error| disconnected(address, &error.to_string()))?;
+        written.map_err(|error| broken(address, error))?;
 
         let frame = response.await.map_err(|_| disconnected(address, "closed"))??;
         decode(frame, version, address)

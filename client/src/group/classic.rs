@@ -238,7 +238,8 @@ impl ClassicMember {
             generation,
             rack: self.group.settings.rack.clone(),
         };
-        let metadata = subscription.encode().map_err(|error| Error::new(Kind::Protocol, error.to_string()))?;
+        let metadata =
+            subscription.encode().map_err(|error| Error::new(Kind::Protocol, error.to_string()).with_source(error))?;
         Ok(JoinGroupRequestProtocol { name: assignor.name().to_owned(), metadata })
     }
 
@@ -266,8 +267,10 @@ impl ClassicMember {
         let checked = check_code(synced.error_code, || format!("syncing group {}", settings.group), None);
         checked.needs(&self.group.client, Operation::Read, &settings.group)?;
 
-        decode_assignment(&synced.assignment)
-            .map_err(|error| Error::new(Kind::Protocol, format!("the assignment of group {}: {error}", settings.group)))
+        decode_assignment(&synced.assignment).map_err(|error| {
+            Error::new(Kind::Protocol, format!("the assignment of group {}: {error}", settings.group))
+                .with_source(error)
+        })
     }
 
     async fn compute_assignments(&mut self, joined: &JoinGroupResponse) -> Result<Vec<SyncGroupRequestAssignment>> {
@@ -299,8 +302,8 @@ impl ClassicMember {
 
         let mut assignments = Vec::new();
         for (member_id, owned) in assignor.assign(members, &counts) {
-            let assignment =
-                encode_assignment(&owned).map_err(|error| Error::new(Kind::Protocol, error.to_string()))?;
+            let assignment = encode_assignment(&owned)
+                .map_err(|error| Error::new(Kind::Protocol, error.to_string()).with_source(error))?;
             assignments.push(SyncGroupRequestAssignment { member_id, assignment });
         }
         Ok(assignments)
@@ -454,8 +457,9 @@ impl ClassicMember {
 
 /// Compiles a pattern that must match the whole name of a topic.
 fn whole_name_regex(pattern: &str) -> Result<Regex> {
-    Regex::new(&format!("^(?:{pattern})$"))
-        .map_err(|error| Error::new(Kind::Config, format!("invalid topic pattern {pattern}: {error}")))
+    Regex::new(&format!("^(?:{pattern})$")).map_err(|error| {
+        Error::new(Kind::Config, format!("invalid topic pattern {pattern}: {error}")).with_source(error)
+    })
 }
 
 fn count_partitions(topics: impl Iterator<Item = Topic>) -> Counts {

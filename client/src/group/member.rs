@@ -119,6 +119,6 @@ pub(crate) async fn watch_member(group: Arc<Group>, member: JoinHandle<()>) {
         group.abandon();
         let name = &group.settings.group;
         let message = format!("the background task of group {name} panicked, perhaps in a listener: {error}");
-        group.report(ConsumerEvent::Ended(Error::new(Kind::Closed, message)));
+        group.report(ConsumerEvent::Ended(Error::new(Kind::Closed, message).with_source(error)));
     }
 }

@@ -144,7 +144,7 @@ impl Batch {
 
     /// Keeps the first half of the records and returns a batch with the second half.
     pub(super) fn split_off_half(&mut self, number: u64) -> Result<Self> {
-        let corrupt = |error: RecordsError| Error::new(Kind::Corrupt, error.to_string());
+        let corrupt = |error: RecordsError| Error::new(Kind::Corrupt, error.to_string()).with_source(error);
         let whole = EncodedBatch::split_off(&mut self.sealed()).map_err(corrupt)?;
         let half = self.records / 2;
         let [mut first, mut second] = [self.number, number].map(|number| Self {

@@ -60,8 +60,9 @@ impl BatchEncoder {
             Compression::None => self.bytes,
             codec => {
                 let records = &self.bytes[HEADER_BYTES..];
-                compress_after_header(codec, settings.level, records, &mut |bytes| buffers.take(bytes))
-                    .map_err(|error| Error::new(Kind::Corrupt, format!("cannot encode a batch: {error}")))?
+                compress_after_header(codec, settings.level, records, &mut |bytes| buffers.take(bytes)).map_err(
+                    |error| Error::new(Kind::Corrupt, format!("cannot encode a batch: {error}")).with_source(error),
+                )?
             }
         };
 

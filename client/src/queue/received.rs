@@ -162,7 +162,11 @@ impl Batches {
         };
         let Self { topic, partition, .. } = self;
         let message = format!("{topic}-{partition}: cannot read offset {offset}: {why}. To skip it, reject the record");
-        Err(Error::new(Kind::Corrupt, message))
+        let failure = Error::new(Kind::Corrupt, message);
+        match &self.open {
+            Ok(_) => Err(failure),
+            Err(error) => Err(failure.with_source(error.clone())),
+        }
     }
 
     /// Starts to decode the next batch, unless it ends before `offset`.

@@ -180,10 +180,14 @@ async fn connect(url: &Uri, Settings { tls, gate, .. }: &Settings) -> std::resul
     let port = url.port_u16().unwrap_or(if is_https { 443 } else { 80 });
     let address = format!("{}:{port}", url.host().unwrap_or_default());
 
-    let socket_addresses = resolve(&address, gate.as_deref()).await?;
+    let socket_addresses = resolve(&address, gate.as_deref()).await.map_err(|error| error.to_string())?;
     let socket = TcpStream::connect(socket_addresses.as_slice()).await.map_err(|error| error.to_string())?;
     socket.set_nodelay(true).map_err(|error| error.to_string())?;
-    if is_https { Ok(Box::new(tls.connect(&address, socket).await?)) } else { Ok(Box::new(socket)) }
+    if !is_https {
+        return Ok(Box::new(socket));
+    }
+    let stream = tls.connect(&address, socket).await.map_err(|error| error.to_string())?;
+    Ok(Box::new(stream))
 }
 
 fn retry_after(answer: &Response<Bytes>) -> Option<Duration> {

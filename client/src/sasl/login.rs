@@ -120,7 +120,7 @@ impl<W: Exchange> Messages<'_, W> {
         let reason = String::from_utf8_lossy(&answer).into_owned();
         let failure = self.send("\x01".to_owned()).await.err();
         let failure = failure.unwrap_or_else(|| Error::new(Kind::Login, self.rejected()));
-        Err(Error::new(failure.kind(), format!("{failure}: {reason}")))
+        Err(Error::new(failure.kind(), format!("{failure}: {reason}")).with_source_of(&failure))
     }
 }
 

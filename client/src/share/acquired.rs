@@ -57,7 +57,7 @@ pub(super) fn decode(
             Err(RecordsError::Truncated { .. }) => break,
             Err(error) => {
                 let message = format!("a batch of {topic}-{} cannot be read, and is released: {error}", partition.1);
-                acquired.error = Some(Error::new(Kind::Corrupt, message));
+                acquired.error = Some(Error::new(Kind::Corrupt, message).with_source(error));
                 break;
             }
         };
@@ -99,7 +99,7 @@ fn unreadable_batch(topic: &str, partition: i32, offsets: &RangeInclusive<i64>, 
         "{topic}-{partition}: cannot read offsets {first} to {last}: {error}. To skip them, keep reading: they are \
          released, and the queue gives up on them after their last attempt"
     );
-    Error::new(Kind::Corrupt, message)
+    Error::new(Kind::Corrupt, message).with_source(error.clone())
 }
 
 /// Splits offsets without a record: those within `unreadable`, which is in order, are released, and the others are

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use highwater_keystore::KeyStore;
 
+use crate::error::{Error, Kind, Result};
+
 /// A file, or the text of a property.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) enum Source {
@@ -13,11 +15,11 @@ pub(super) enum Source {
 }
 
 impl Source {
-    pub(super) fn read(&self) -> Result<KeyStore, String> {
+    pub(super) fn read(&self) -> Result<KeyStore> {
         match self {
             Self::File(file) => highwater_text::file::read_bytes(file)
                 .map(KeyStore::new)
-                .map_err(|why| format!("cannot read {self}: {why}")),
+                .map_err(|error| Error::new(Kind::Config, format!("cannot read {self}: {error}")).with_source(error)),
             Self::Text(text) => Ok(KeyStore::new(text.as_str())),
         }
     }

@@ -16,7 +16,8 @@ impl Record {
         match serde_json::to_vec(value) {
             Ok(bytes) => Ok(self.value(bytes)),
             Err(error) => {
-                Err(Error::new(Kind::Config, format!("cannot write {} as JSON: {error}", std::any::type_name::<T>())))
+                let message = format!("cannot write {} as JSON: {error}", std::any::type_name::<T>());
+                Err(Error::new(Kind::Config, message).with_source(error))
             }
         }
     }

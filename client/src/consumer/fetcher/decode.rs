@@ -71,7 +71,7 @@ pub(super) fn decode_records(
 
 fn corrupt_records(requested: &PartitionFetch, error: RecordsError) -> Error {
     let PartitionFetch { topic, partition, position, .. } = requested;
-    Error::new(Kind::Corrupt, format!("{topic}-{partition} from offset {position} on: {error}"))
+    Error::new(Kind::Corrupt, format!("{topic}-{partition} from offset {position} on: {error}")).with_source(error)
 }
 
 /// Returns the error for a batch that arrived intact, so that another fetch would not help.
@@ -85,7 +85,7 @@ fn unreadable_batch(requested: &PartitionFetch, header: &BatchHeader, error: &Re
          with `highwater consume {topic} --partitions {partition} --offset {next}`. For a group, stop its members and \
          run `highwater group reset GROUP --topic {topic} --partitions {partition} --to {next}`"
     );
-    let failure = Error::new(Kind::Corrupt, message);
+    let failure = Error::new(Kind::Corrupt, message).with_source(error.clone());
 
     // A batch that this process lacks the memory for may be valid.
     let offsets = first.max(requested.position)..next;

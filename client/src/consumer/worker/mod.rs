@@ -268,7 +268,7 @@ impl Worker {
                     "the worker has stopped, because offset {offset} of {topic}-{partition} has failed {ATTEMPTS} times: {error}. \
                      The next worker gets that record again; WorkError::reject would skip it"
                 );
-                self.fail(Error::new(Kind::Handler, message));
+                self.fail(Error::new(Kind::Handler, message).with_source(error.into_reason()));
             }
         }
         if self.blocked.contains(&job.slot) && !self.backlog.is_busy(job.slot) {
