@@ -54,7 +54,9 @@ mod typed;
 
 pub use bootstrap::bootstrap_addresses;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
-pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
+pub use consumer::{
+    Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, PartitionPosition, StartFrom,
+};
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
 pub use handler::WorkError;
@@ -64,7 +66,7 @@ pub use highwater_protocol::records::record::Header;
 pub use hooks::Hooks;
 pub use producer::{
     Acks, Delivery, Partitioner, Producer, ProducerBuilder, Transaction, TransactionalProducer,
-    TransactionalProducerBuilder, TryEnqueue,
+    TransactionalProducerBuilder, TryEnqueue, Unacknowledged,
 };
 pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};

@@ -1,6 +1,6 @@
 //! `highwater txn`, and what transactions mean for `consume`, `group lag` and `cluster upgrade`.
 
-use highwater_client::admin::TRANSACTION_VERSION;
+use highwater_client::admin::{Downgrade, TRANSACTION_VERSION};
 use highwater_client::{Client, Kind, Record, Transaction, TransactionalProducer};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::command::{DEADLINE, ERROR, NOT_FOUND, USAGE, finish, spawn};
@@ -101,7 +101,7 @@ async fn a_copy_of_a_topic_has_only_committed_records() {
 #[tokio::test]
 async fn finishing_an_upgrade_raises_the_transaction_version() {
     let broker = TestNode::start(&[]);
-    broker.client().await.admin().set_feature(TRANSACTION_VERSION, 0, true).await.expect("is lowered");
+    broker.client().await.admin().set_feature(TRANSACTION_VERSION, 0, Downgrade::Allow).await.expect("is lowered");
     assert!(broker.ok(&["cluster", "upgrade", "status"], "").text().contains("to raise transaction.version to 2"));
     let run = |verb| fields(&broker, &["cluster", "upgrade", verb], &["transaction_version"]);
     assert_eq!(run("finish"), json!([[{ "level": 2, "was": 0 }]]));

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{Admin, CommittedOffset, ConfigChange, ConfigResource, NewTopic};
+use highwater_client::admin::{Admin, CommittedOffset, ConfigChange, ConfigResource, Downgrade, NewTopic};
 use highwater_client::{Client, Compression, ErrorCode, Kind, Record, TopicPartition};
 use highwater_protocol::message::DescribeTopicPartitionsRequest;
 use highwater_protocol::message::elect_leaders_request::{ElectLeadersRequest, TopicPartitions};
@@ -263,10 +263,10 @@ fn invalid_elections_features_and_brokers_are_rejected_as_in_kafka() {
         assert_eq!(refused.code(), Some(ErrorCode::InvalidRequest), "{refused}");
         let refused = admin.unregister_broker(9).await.expect_err("it never was");
         assert_eq!(refused.code(), Some(ErrorCode::BrokerIdNotRegistered), "{refused}");
-        let refused = admin.set_feature("group.version", 9, false).await.expect_err("nobody knows it");
+        let refused = admin.set_feature("group.version", 9, Downgrade::Reject).await.expect_err("nobody knows it");
         assert_eq!(refused.code(), Some(ErrorCode::InvalidUpdateVersion), "{refused}");
-        admin.set_feature("group.version", 0, true).await.expect("it goes down");
-        admin.set_feature("group.version", 1, false).await.expect("and up");
+        admin.set_feature("group.version", 0, Downgrade::Allow).await.expect("it goes down");
+        admin.set_feature("group.version", 1, Downgrade::Reject).await.expect("and up");
         // Other brokers may learn of it a moment later.
         let deadline = Instant::now() + NOTICED_WITHIN;
         while admin.describe_features().await.expect("tells")["group.version"].level != 1 {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use highwater_client::admin::NewTopic;
+use highwater_client::admin::{ChangeMode, NewTopic, SettingChange};
 use highwater_client::{Client, Record};
 use highwater_protocol::coordinator_record::{Key, QueueKey, QueueValue, kind, read_value};
 use highwater_protocol::records::batch::Batch;
@@ -89,7 +89,11 @@ async fn a_failed_record_keeps_its_place_when_the_leader_and_the_lanes_change() 
     endpoint.wait_for_calls(endpoint.calls().len() + 2);
     // The first client has not run meanwhile, and would use its connection to the dead node.
     let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
-    client.admin().alter_subscription("s", &[("lanes", Some("3"))], false).await.expect("alters");
+    client
+        .admin()
+        .alter_subscription("s", &[SettingChange::set("lanes", "3")], ChangeMode::Apply)
+        .await
+        .expect("alters");
     produce(&client, &[("k", "third")]).await;
     endpoint.wait_for_calls(endpoint.calls().len() + 2);
     let described = client.admin().describe_subscription("s").await.expect("describes");

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use highwater_client::admin::{ConfigChange, ConfigResource, NewTopic};
+use highwater_client::admin::{ChangeMode, ConfigChange, ConfigResource, NewTopic};
 use highwater_client::{
-    Acks, Client, Compression, Consumer, ConsumerRecord, Delivery, ErrorCode, Kind, Producer, Record, StartFrom,
-    TryEnqueue,
+    Acks, Client, Compression, Consumer, ConsumerRecord, Delivery, ErrorCode, Kind, PartitionPosition, Producer,
+    Record, StartFrom, TryEnqueue,
 };
 use highwater_tests::loopback::unused_address;
 use highwater_tests::node::TestNode;
@@ -224,13 +224,13 @@ async fn a_partition_that_another_client_has_added_can_be_used_at_once() {
     producer.send(Record::new("t").value("old")).await.expect("is written");
     let other = Client::builder(fixture.client.bootstrap().join(",")).connect().await.expect("connects");
 
-    other.admin().create_partitions("t", 2, false).await.expect("adds one");
+    other.admin().create_partitions("t", 2, ChangeMode::Apply).await.expect("adds one");
     producer.send(Record::new("t").partition(1).value("new")).await.expect("is written");
 
-    other.admin().create_partitions("t", 3, false).await.expect("adds one");
+    other.admin().create_partitions("t", 3, ChangeMode::Apply).await.expect("adds one");
     fixture.client.consumer().assign("t", [2]).build().await.expect("finds the partition");
 
-    other.admin().create_partitions("t", 4, false).await.expect("adds one");
+    other.admin().create_partitions("t", 4, ChangeMode::Apply).await.expect("adds one");
     let whole = fixture.client.consumer().topic("t").build().await.expect("builds");
     assert_eq!(whole.assignment().len(), 4);
     assert_eq!(ends(&fixture.client, "t", 4).await, [1, 1, 0, 0]);
@@ -341,7 +341,7 @@ async fn a_producer_finds_new_partitions_and_brings_no_deleted_topic_back() {
     let other = Client::builder(fixture.node.bootstrap()).connect().await.expect("connects");
     let producer = fixture.client.producer().set("metadata.max.age.ms", "50").expect("known").build();
     producer.send(Record::new("t").value("a")).await.expect("is written");
-    other.admin().create_partitions("t", 2, false).await.expect("grows");
+    other.admin().create_partitions("t", 2, ChangeMode::Apply).await.expect("grows");
     within("a record to the new partition", async {
         while let Err(error) = producer.send(Record::new("t").partition(1).value("b")).await {
             assert_eq!(error.kind(), Kind::Config, "{error}");
@@ -380,9 +380,9 @@ async fn a_consumer_begins_where_it_is_told() {
     let mut at_the_end = [build(StartFrom::Latest).await, build(StartFrom::Timestamp(NOVEMBER + 100)).await];
     producer.send(Record::new("t").partition(1).value("new").timestamp(NOVEMBER + 50)).await.expect("is written");
     for consumer in &mut at_the_end {
-        assert_eq!(consumer.positions(), [("t".to_owned(), 1, 10)]);
+        assert_eq!(consumer.positions(), [PartitionPosition::new("t", 1, 10)]);
         assert_eq!(texts(&take(consumer, 1).await), ["new"]);
-        assert_eq!(consumer.positions(), [("t".to_owned(), 1, 11)]);
+        assert_eq!(consumer.positions(), [PartitionPosition::new("t", 1, 11)]);
     }
     let consumer = fixture.client.consumer().topic("t").start_from(StartFrom::Latest);
     let consumer = consumer.start_partition_from("t", 2, StartFrom::Offset(8));
@@ -570,9 +570,9 @@ async fn an_admin_changes_topics_and_tells_of_them() {
     let error = admin.alter_configs(&resource, &wrong, false).await.expect_err("no number");
     assert_eq!(error.code(), Some(ErrorCode::InvalidConfig));
 
-    admin.create_partitions("t", 4, false).await.expect("grows");
+    admin.create_partitions("t", 4, ChangeMode::Apply).await.expect("grows");
     assert_eq!(admin.describe_topic("t").await.expect("describes").partitions.len(), 4);
-    let error = admin.create_partitions("t", 3, false).await.expect_err("it does not shrink");
+    let error = admin.create_partitions("t", 3, ChangeMode::Apply).await.expect_err("it does not shrink");
     assert_eq!(error.code(), Some(ErrorCode::InvalidPartitions));
 
     let producer = fixture.client.producer().build();
@@ -699,7 +699,7 @@ async fn a_consumer_goes_on_after_the_broker_was_killed() {
         assert_eq!(found, (round * 100..(round + 1) * 100).map(|number| number.to_string()).collect::<Vec<_>>());
         fixture.node.restart();
     }
-    assert_eq!(consumer.positions(), [("t".to_owned(), 0, 300)]);
+    assert_eq!(consumer.positions(), [PartitionPosition::new("t", 0, 300)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

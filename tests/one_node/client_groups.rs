@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use highwater_client::admin::{GroupDescription, NewTopic};
+use highwater_client::admin::{ChangeMode, GroupDescription, NewTopic};
 use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
 use highwater_client::{
     Assignor, Client, Commit, Consumer, ConsumerBuilder, GroupProtocol, Kind, OffsetAndMetadata, Record, StartFrom,
@@ -629,7 +629,7 @@ async fn a_group_that_begins_at_the_end_reads_added_partitions_whole() {
 
         fixture.node.restart();
         fixture.client = fixture.node.client().await;
-        fixture.client.admin().create_partitions(TOPIC, PARTITIONS + 1, false).await.expect("adds one");
+        fixture.client.admin().create_partitions(TOPIC, PARTITIONS + 1, ChangeMode::Apply).await.expect("adds one");
         let first = Record::new(TOPIC).partition(PARTITIONS).value("first");
         fixture.client.producer().build().send(first).await.expect("is written");
 

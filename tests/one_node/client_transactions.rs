@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use highwater_client::admin::{NewTopic, TRANSACTION_VERSION};
+use highwater_client::admin::{Downgrade, NewTopic, TRANSACTION_VERSION};
 use highwater_client::{
     Client, Commit, ConsumerBuilder, ConsumerRecord, ErrorCode, GroupProtocol, Isolation, Kind, Record, Result,
     StartFrom, Transaction, TransactionalProducer,
@@ -54,7 +54,7 @@ impl ProxiedTopics {
         let node = TestNode::builder().configured_listeners().start(&settings);
         let proxy = LossyProxy::start(listener, broker);
         let client = Client::builder(address.to_string()).connect().await.expect("connects");
-        client.admin().set_feature(TRANSACTION_VERSION, level, true).await.expect("is set");
+        client.admin().set_feature(TRANSACTION_VERSION, level, Downgrade::Allow).await.expect("is set");
         for topic in [INPUT, OUTPUT] {
             let topic = NewTopic::new(topic).partitions(2).config("max.message.bytes", "100000");
             client.admin().create_topic(topic, false).await.expect("is created");
@@ -96,7 +96,7 @@ impl ProxiedTopics {
         let mut consumer =
             builder.set("max.partition.fetch.bytes", "300").expect("known").build().await.expect("builds");
         let mut numbers = Vec::new();
-        while consumer.positions().iter().zip(&ends).any(|(position, end)| position.2 < *end) {
+        while consumer.positions().iter().zip(&ends).any(|(position, end)| position.offset < *end) {
             numbers.extend(consumer.poll(1000, POLL_INTERVAL).await.expect("polls").iter().map(number));
         }
         numbers.sort_unstable();

@@ -3,6 +3,7 @@
 use std::os::unix::fs::FileExt;
 use std::time::{Duration, Instant};
 
+use highwater_client::admin::ChangeMode;
 use highwater_client::{Client, Record as NewRecord};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -365,7 +366,12 @@ fn a_tail_follows_topics_and_continues_after_its_last_id() {
     let mut tail = reconnecting.get(path);
     assert_eq!(tail.next("gap"), json!({ "topic": "u", "partition": 0, "from": "0", "to": "1" }));
     let admin = async {
-        Client::builder(fixture.node.bootstrap()).connect().await?.admin().create_partitions("t", 3, false).await
+        Client::builder(fixture.node.bootstrap())
+            .connect()
+            .await?
+            .admin()
+            .create_partitions("t", 3, ChangeMode::Apply)
+            .await
     };
     tokio::runtime::Runtime::new().expect("a runtime").block_on(admin).expect("adds a partition");
     fixture.http.post(WRITE, r#"{"key":"wanted","partition":2}"#).json(200);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use highwater_client::admin::{AclFilter, Admin, ConfigResource};
+use highwater_client::admin::{AclFilter, Admin, ChangeMode, ConfigResource};
 use highwater_tests::caller::Caller;
 use highwater_tests::command::{finish, spawn};
 use highwater_tests::endpoint::{Endpoint, Reply};
@@ -128,7 +128,7 @@ async fn topics_follow_the_source_but_keep_what_an_operator_sets() {
     target.run("topic alter orders --set max.message.bytes=9000");
     target.run("topic create orders-taken");
     source.run("topic alter orders --set max.message.bytes=6000 --unset segment.ms");
-    source.admin.create_partitions("orders", 3, false).await.expect("it grows");
+    source.admin.create_partitions("orders", 3, ChangeMode::Apply).await.expect("it grows");
     source.run("topic create orders-new orders-taken");
     target.hurry();
     target.wait_for_topic("orders", 3, "max.message.bytes=9000 retention.ms=-1").await;

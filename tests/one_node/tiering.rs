@@ -190,7 +190,7 @@ fn a_transaction_that_aborts_three_segments_later_is_never_read() {
         wait::until_async("the end is reached", WITHIN, async || {
             let records = consumer.poll(100, Duration::from_millis(100)).await.expect("polls");
             keys.extend(records.iter().map(|record| record.key.clone()));
-            consumer.positions().iter().any(|position| position.2 >= 16)
+            consumer.positions().iter().any(|position| position.offset >= 16)
         })
         .await;
         keys

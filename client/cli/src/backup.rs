@@ -1,6 +1,6 @@
 //! `highwater backup`: makes, lists, verifies and deletes the backups in the cluster's bucket.
 
-use highwater_client::admin::{BackupReport, Restore, RestoreOptions};
+use highwater_client::admin::{BackupCheck, BackupReport, Restore, RestoreOptions};
 use highwater_common::units;
 
 use crate::connect::Connect;
@@ -102,7 +102,8 @@ pub(crate) async fn run(command: Backup) -> Result<(), Failure> {
             show::listing(&connect.client().await?.admin().list_backups().await?, json)
         }
         Backup::Verify(VerifyArguments { report: ReportArguments { connect, json }, read_data }) => {
-            let report = connect.client().await?.admin().verify_backups(read_data).await?;
+            let check = if read_data { BackupCheck::Contents } else { BackupCheck::Presence };
+            let report = connect.client().await?.admin().verify_backups(check).await?;
             print_check(&report, json, "verified", "nothing is missing")
         }
         Backup::Delete(DeleteArguments { history: Some(history), cluster, change, .. }) => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Admin, PrefixLimit};
+use highwater_client::admin::{Admin, ChangeMode, PrefixLimit};
 use highwater_common::json::status::LimitStatus;
 use highwater_common::{prefix_limits, subscription, units};
 use highwater_protocol::limit::Amount;
@@ -117,7 +117,7 @@ async fn alter(
     changes: &BTreeMap<String, Option<String>>,
     is_json: bool,
 ) -> Result<(), Failure> {
-    admin.alter_limits(prefix, changes, false).await.map_err(explained)?;
+    admin.alter_limits(prefix, changes, ChangeMode::Apply).await.map_err(explained)?;
     let object = json!({ "prefix": prefix, "limits": changes, "result": "changed" });
     output::changed(is_json, &object, &format!("changed the limits of \"{prefix}\""))
 }

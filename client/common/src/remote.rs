@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::admin::{Admin, Backup, NodeBucket, RemotePartition};
+use highwater_client::admin::{Admin, Backup, NodeBucket, RemoteDetail, RemotePartition};
 use highwater_client::{Kind, Topic};
 use tokio::time::timeout;
 
@@ -43,11 +43,11 @@ impl Remote {
         admin: &Admin,
         nodes: impl IntoIterator<Item = i32>,
         topics: Option<&[&str]>,
-        with_buckets: bool,
+        detail: RemoteDetail,
     ) -> Self {
         let mut questions = Vec::new();
         for node in nodes {
-            let answer = timeout(ANSWER_TIMEOUT, admin.describe_remote_storage(node, topics, with_buckets));
+            let answer = timeout(ANSWER_TIMEOUT, admin.describe_remote_storage(node, topics, detail));
             questions.push(async move { (node, answer.await) });
         }
 

@@ -75,6 +75,15 @@ pub struct Feature {
     pub highest: i16,
 }
 
+/// Whether [`Admin::set_feature`] may lower the level of a feature.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Downgrade {
+    /// Fails if the new level is below the present one.
+    Reject,
+    /// Asks for a downgrade.
+    Allow,
+}
+
 impl Admin {
     /// Returns the brokers and the controller of the cluster.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription> {
@@ -141,10 +150,10 @@ impl Admin {
         features(self.client.call(broker, &api_versions_request()).await?)
     }
 
-    /// Sets the level of a feature for the whole cluster. Lowering it needs `lower`.
-    pub async fn set_feature(&self, name: &str, level: i16, lower: bool) -> Result<()> {
+    /// Sets the level of a feature for the whole cluster.
+    pub async fn set_feature(&self, name: &str, level: i16, downgrade: Downgrade) -> Result<()> {
         let response =
-            self.client.call_controller_versioned(|version| feature_request(name, level, lower, version)).await?;
+            self.client.call_controller_versioned(|version| feature_request(name, level, downgrade, version)).await?;
         let checked =
             check_code(response.error_code, || format!("setting {name} to {level}"), response.error_message.as_deref());
         checked.needs(&self.client, Operation::Alter, "")
@@ -197,10 +206,11 @@ fn quorum_member(state: &ReplicaState, is_voter: bool) -> QuorumMember {
     }
 }
 
-fn feature_request(name: &str, level: i16, lower: bool, version: i16) -> UpdateFeaturesRequest {
+fn feature_request(name: &str, level: i16, downgrade: Downgrade, version: i16) -> UpdateFeaturesRequest {
     const UPGRADE: i8 = 1;
     const DOWNGRADE: i8 = 2;
 
+    let lower = downgrade == Downgrade::Allow;
     let has_types = version >= 1;
     let update = FeatureUpdateKey {
         feature: name.to_owned(),

@@ -13,7 +13,7 @@ use highwater_protocol::message::incremental_alter_configs_response::AlterConfig
 
 use super::results::in_order;
 use super::topics::missing_result;
-use super::{Admin, TIMEOUT_MS};
+use super::{Admin, ChangeMode, TIMEOUT_MS};
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -112,6 +112,15 @@ impl ConfigChange {
         };
         AlterableConfig { name: name.clone(), config_operation, value }
     }
+}
+
+/// The changes of one topic's settings, for [`Admin::alter_topic_configs`].
+#[derive(Clone, Copy, Debug)]
+pub struct TopicConfigChanges<'a> {
+    /// The topic's name.
+    pub topic: &'a str,
+    /// The changes. The topic gets all of them or none.
+    pub changes: &'a [ConfigChange],
 }
 
 impl Admin {
@@ -213,17 +222,17 @@ impl Admin {
         Ok(entries.collect())
     }
 
-    /// Changes settings: all of them, or none if one is invalid. With `validate_only`, only checks them.
+    /// Changes settings: all of them, or none if one is invalid. With `dry_run`, only checks them.
     pub async fn alter_configs(
         &self,
         resource: &ConfigResource,
         changes: &[ConfigChange],
-        validate_only: bool,
+        dry_run: bool,
     ) -> Result<()> {
         let (resource_type, resource_name) = resource.parts();
         let configs = changes.iter().map(ConfigChange::alterable).collect();
         let wanted = AlterConfigsResource { resource_type, resource_name, configs };
-        let request = IncrementalAlterConfigsRequest { resources: vec![wanted], validate_only };
+        let request = IncrementalAlterConfigsRequest { resources: vec![wanted], validate_only: dry_run };
         let response = match resource {
             ConfigResource::Broker(id) => self.client.call(*id, &request).await?,
             _ => self.client.call_controller(&request).await?,
@@ -234,19 +243,19 @@ impl Admin {
     /// Does what [`Admin::alter_configs`] does for several topics with one request, and returns the result of each.
     pub async fn alter_topic_configs(
         &self,
-        topics: &[(&str, &[ConfigChange])],
-        validate_only: bool,
+        topics: &[TopicConfigChanges<'_>],
+        mode: ChangeMode,
     ) -> Result<Vec<Result<()>>> {
         let mut resources = Vec::new();
-        for (name, changes) in topics {
+        for TopicConfigChanges { topic: name, changes } in topics {
             let (resource_type, resource_name) = ConfigResource::Topic((*name).to_owned()).parts();
             let configs = changes.iter().map(ConfigChange::alterable).collect();
             resources.push(AlterConfigsResource { resource_type, resource_name, configs });
         }
-        let request = IncrementalAlterConfigsRequest { resources, validate_only };
+        let request = IncrementalAlterConfigsRequest { resources, validate_only: mode.is_dry_run() };
         let response = self.client.call_controller(&request).await?;
 
-        let names: Vec<String> = topics.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let names: Vec<String> = topics.iter().map(|changes| changes.topic.to_owned()).collect();
         let results = in_order(&names, response.responses, |result| result.resource_name.clone());
         let named_results = results.into_iter().zip(names);
         Ok(named_results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
@@ -267,7 +276,7 @@ impl Admin {
     /// admin.set_log_level(1, None, false).await?;
     /// # Ok(()) }
     /// ```
-    pub async fn set_log_level(&self, broker: i32, level: Option<&str>, validate_only: bool) -> Result<()> {
+    pub async fn set_log_level(&self, broker: i32, level: Option<&str>, dry_run: bool) -> Result<()> {
         let root = "root".to_owned();
         let change = match level {
             Some(level) => ConfigChange::Set(root, level.to_uppercase()),
@@ -276,7 +285,8 @@ impl Admin {
         let resource_name = broker.to_string();
         let configs = vec![change.alterable()];
         let resources = vec![AlterConfigsResource { resource_type: BROKER_LOGGER, resource_name, configs }];
-        let response = self.client.call(broker, &IncrementalAlterConfigsRequest { resources, validate_only }).await?;
+        let response =
+            self.client.call(broker, &IncrementalAlterConfigsRequest { resources, validate_only: dry_run }).await?;
         let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
         let checked = check_code(
             result.error_code,
@@ -299,7 +309,7 @@ pub trait AdminSynonymsExt {
         keys: &[String],
     ) -> Result<Vec<Result<Vec<ConfigEntry>>>>;
 
-    /// Returns some settings of a broker, in the form of [`Admin::describe_topic_synonyms`].
+    /// Returns some settings of a broker, in the form of [`Self::describe_topic_synonyms`].
     async fn describe_broker_synonyms(&self, broker: i32, keys: &[String]) -> Result<Vec<ConfigEntry>>;
 }
 

@@ -25,7 +25,7 @@ impl Admin {
         self.entries(&format!("group {group}"), result)
     }
 
-    /// Changes settings of a group: all of them, or none if one is invalid. With `validate_only`, only checks them.
+    /// Changes settings of a group: all of them, or none if one is invalid. With `dry_run`, only checks them.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};
@@ -34,10 +34,10 @@ impl Admin {
     /// admin.alter_group_configs("thumbnails", &[three_attempts], false).await?;
     /// # Ok(()) }
     /// ```
-    pub async fn alter_group_configs(&self, group: &str, changes: &[ConfigChange], validate_only: bool) -> Result<()> {
+    pub async fn alter_group_configs(&self, group: &str, changes: &[ConfigChange], dry_run: bool) -> Result<()> {
         let configs = changes.iter().map(ConfigChange::alterable).collect();
         let wanted = AlterConfigsResource { resource_type: GROUP, resource_name: group.to_owned(), configs };
-        let request = IncrementalAlterConfigsRequest { resources: vec![wanted], validate_only };
+        let request = IncrementalAlterConfigsRequest { resources: vec![wanted], validate_only: dry_run };
         let result = self.client.call_controller(&request).await?.responses.pop().ok_or_else(missing_result)?;
         // That is about the topic for dead letters, and the node's message names the right.
         if result.error_code == ErrorCode::TopicAuthorizationFailed.number() {

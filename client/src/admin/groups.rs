@@ -67,7 +67,7 @@ pub struct GroupDescription {
     /// The assignor, once the group is stable.
     pub protocol: String,
     /// In the consumer protocol and in a share group: the epoch of the group, and the epoch of its target assignment.
-    pub epochs: Option<(i32, i32)>,
+    pub epochs: Option<GroupEpochs>,
     /// The coordinator's broker id.
     pub coordinator: i32,
     /// The members.
@@ -84,6 +84,15 @@ impl GroupDescription {
     pub fn group_type(&self) -> GroupType {
         GroupType::from_name(&self.kind)
     }
+}
+
+/// The epochs of a share group, or of a group in the consumer protocol.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct GroupEpochs {
+    /// The epoch of the group.
+    pub group: i32,
+    /// The group epoch for which the target assignment was computed.
+    pub assignment: i32,
 }
 
 /// A member of a group.
@@ -179,7 +188,7 @@ impl Admin {
             protocol_type: "consumer".to_owned(),
             kind: "consumer".to_owned(),
             protocol: described.assignor_name,
-            epochs: Some((described.group_epoch, described.assignment_epoch)),
+            epochs: Some(GroupEpochs { group: described.group_epoch, assignment: described.assignment_epoch }),
             coordinator,
             members: members.collect(),
         })

@@ -9,9 +9,9 @@ use highwater_protocol::message::alter_mirrors_request::{AlterMirrorsRequest, Al
 use highwater_protocol::message::alter_mirrors_response::{self as answered, AlterMirrorsResponse};
 use highwater_protocol::mirror::{MirrorOperation, Severity};
 
-use super::Admin;
 use super::mirrors::MirrorFinding;
 use super::results::known;
+use super::{Admin, ChangeMode, SettingChange};
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -103,6 +103,15 @@ impl PartitionEnd {
     }
 }
 
+/// What [`Admin::delete_mirror`] does if the mirror has topics that are not promoted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum UnpromotedTopics {
+    /// Fails, and keeps the mirror.
+    Reject,
+    /// Promotes them as they are, even if they lack records of the source.
+    Promote,
+}
+
 impl Admin {
     /// Creates a mirror. A dry run changes nothing, and returns the plan even if a blocking finding would prevent the mirror.
     /// Certificates and keys are PEM text, because a node reads no files for a client.
@@ -125,17 +134,17 @@ impl Admin {
         self.change_mirror(request, "creating").await.map(plan)
     }
 
-    /// Changes settings of a mirror, and returns the names of those that differ now. `None` removes a setting. A new address of the
+    /// Changes settings of a mirror, and returns the names of those that differ now. A new address of the
     /// source or of its registry needs the secrets for it again.
     pub async fn alter_mirror(
         &self,
         name: &str,
-        settings: &[(&str, Option<&str>)],
-        dry_run: bool,
+        settings: &[SettingChange<'_>],
+        mode: ChangeMode,
     ) -> Result<Vec<String>> {
         let request = AlterMirrorsRequest {
-            validate_only: dry_run,
-            settings: settings.iter().map(|(name, value)| setting(name, *value)).collect(),
+            validate_only: mode.is_dry_run(),
+            settings: settings.iter().map(|change| setting(change.name, change.value)).collect(),
             ..request(name, MirrorOperation::Alter, &[])
         };
         Ok(self.change_mirror(request, "altering").await?.changed)
@@ -156,8 +165,9 @@ impl Admin {
         self.change_mirror(request(name, MirrorOperation::Resync, topics), "resyncing topics of").await.map(drop)
     }
 
-    /// Deletes a mirror, and keeps its topics. They must be promoted; `force` promotes them as they are.
-    pub async fn delete_mirror(&self, name: &str, force: bool) -> Result<()> {
+    /// Deletes a mirror, and keeps its topics.
+    pub async fn delete_mirror(&self, name: &str, unpromoted: UnpromotedTopics) -> Result<()> {
+        let force = unpromoted == UnpromotedTopics::Promote;
         let request = AlterMirrorsRequest { force, ..request(name, MirrorOperation::Delete, &[]) };
         self.change_mirror(request, "deleting").await.map(drop)
     }

@@ -1,6 +1,7 @@
 //! The admin client: topics, settings, offsets, groups, transactions, replicas, users, ACLs, and the cluster.
 
 mod acls;
+mod change;
 mod cluster;
 pub(crate) mod configs;
 pub(crate) mod epochs;
@@ -46,30 +47,32 @@ pub use highwater_protocol::mirror::{CopyState, Severity};
 pub use highwater_protocol::scram::ImportOutcome;
 pub use highwater_protocol::subscription::DeliveryState;
 
-pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
-pub use configs::{ConfigChange, ConfigEntry, ConfigResource};
+pub use change::{ChangeMode, SettingChange};
+pub use cluster::{ClusterDescription, Downgrade, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
+pub use configs::{ConfigChange, ConfigEntry, ConfigResource, TopicConfigChanges};
 pub use events::{Event, EventLevel, EventQuery, Events};
 pub use failed_records::FailedRecords;
-pub use groups::{CommittedOffset, GroupDescription, GroupListing, MemberDescription, MemberTarget};
+pub use groups::{CommittedOffset, GroupDescription, GroupEpochs, GroupListing, MemberDescription, MemberTarget};
 pub use highwater_protocol::node_fault::NodeFault;
 pub use identity::Identity;
 pub use live_groups::LiveGroups;
 pub use log_dirs::{LogDir, ReplicaSize};
-pub use mirror_changes::{MirrorPlan, PartitionEnd, PlannedTopic, Promotion, PromotionOutcome};
+pub use mirror_changes::{MirrorPlan, PartitionEnd, PlannedTopic, Promotion, PromotionOutcome, UnpromotedTopics};
 pub use mirrors::{Mirror, MirrorFinding, MirrorSetting, MirroredPartition, MirroredTopic};
 pub use nodes::{NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
-pub use offsets::ListedOffset;
-pub use partitions::Reassignment;
+pub use offsets::{ListedOffset, OffsetQuery};
+pub use partitions::{Reassignment, ReplicaEnd};
 pub use prefix_limits::PrefixLimit;
-pub use quotas::{Quota, QuotaEntity};
-pub use remote_storage::{Backup, BucketOwner, NodeBucket, RemotePartition, RemoteStorage};
+pub use quotas::{Quota, QuotaChange, QuotaEntity};
+pub use remote_storage::{Backup, BucketOwner, NodeBucket, ReadFailure, RemoteDetail, RemotePartition, RemoteStorage};
 pub use restore::{
-    BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning, TopicBackup,
+    BackupCheck, BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning,
+    TopicBackup,
 };
 pub use share_groups::ShareGroupOffset;
 pub use states::{ClusterBackupState, GroupState, GroupType, MirroredTopicState, TransactionState};
 pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, SubscriptionSetting};
-pub use topics::NewTopic;
+pub use topics::{NewTopic, PartitionTotal};
 pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};
 pub use unusable::{NodeRefusal, ReplicaFault, UnusableReplica};
 pub use user_groups::{MembershipChange, UserGroups};

@@ -60,14 +60,34 @@ struct OffsetLookup {
 /// The lookups of one request, by topic and partition.
 type OffsetLookups = BTreeMap<String, BTreeMap<i32, OffsetLookup>>;
 
+/// An offset for [`Admin::list_offsets_each`] to look up.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct OffsetQuery {
+    /// The topic's name.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The start of the partition, its end, or a time.
+    pub at: StartFrom,
+}
+
+impl OffsetQuery {
+    /// Asks for the offset of a partition at its start, at its end, or at a time.
+    pub fn new(topic: impl Into<String>, partition: i32, at: StartFrom) -> Self {
+        Self { topic: topic.into(), partition, at }
+    }
+}
+
 impl Admin {
     /// Looks up offsets and returns them in the order of `wanted`. Retries while leaders move.
     pub async fn list_offsets(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<ListedOffset>> {
-        self.list_offsets_each(wanted).await?.into_iter().collect()
+        let queries: Vec<_> =
+            wanted.iter().map(|(topic, partition, at)| OffsetQuery::new(topic, *partition, *at)).collect();
+        self.list_offsets_each(&queries).await?.into_iter().collect()
     }
 
     /// Like [`Admin::list_offsets`], but with a separate result for each partition.
-    pub async fn list_offsets_each(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<Result<ListedOffset>>> {
+    pub async fn list_offsets_each(&self, wanted: &[OffsetQuery]) -> Result<Vec<Result<ListedOffset>>> {
         if self.client.trusts_cached_leaders
             && let Ok(listed) =
                 self.ask_leaders(wanted, |topic, partition| Some(self.cached_leader(topic, partition))).await
@@ -84,7 +104,7 @@ impl Admin {
                 Err(error) => may_pass(error),
             };
             if !is_worth_a_try || Instant::now() >= deadline {
-                for ((topic, partition, _), offset) in wanted.iter().zip(listed.iter().flatten()) {
+                for (OffsetQuery { topic, partition, .. }, offset) in wanted.iter().zip(listed.iter().flatten()) {
                     // For all this time, the leader has said that it does not lead.
                     if offset.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::NotLeaderOrFollower))
                         && let Some((leader, _)) = self.client.leader(topic, *partition)
@@ -98,11 +118,8 @@ impl Admin {
         }
     }
 
-    pub(super) async fn list_offsets_once(
-        &self,
-        wanted: &[(String, i32, StartFrom)],
-    ) -> Result<Vec<Result<ListedOffset>>> {
-        let mut names: Vec<&str> = wanted.iter().map(|(topic, ..)| topic.as_str()).collect();
+    pub(super) async fn list_offsets_once(&self, wanted: &[OffsetQuery]) -> Result<Vec<Result<ListedOffset>>> {
+        let mut names: Vec<&str> = wanted.iter().map(|query| query.topic.as_str()).collect();
         names.sort_unstable();
         names.dedup();
         let metadata = self.client.metadata(Some(&names)).await?;
@@ -119,12 +136,12 @@ impl Admin {
     /// Looks up the offsets at the partitions' leaders. `leader_of` returns `None` for a topic that the metadata lacks.
     async fn ask_leaders(
         &self,
-        wanted: &[(String, i32, StartFrom)],
+        wanted: &[OffsetQuery],
         leader_of: impl Fn(&str, i32) -> Option<Result<i32>>,
     ) -> Result<Vec<Result<ListedOffset>>> {
         let mut leaders: BTreeMap<i32, Vec<OffsetLookup>> = BTreeMap::new();
         let mut results: Vec<Result<ListedOffset>> = Vec::with_capacity(wanted.len());
-        for (slot, (topic, partition, start)) in wanted.iter().enumerate() {
+        for (slot, OffsetQuery { topic, partition, at: start }) in wanted.iter().enumerate() {
             let timestamp = match start {
                 StartFrom::Earliest => Some(EARLIEST),
                 StartFrom::Latest => Some(LATEST),

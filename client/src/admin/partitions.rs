@@ -39,6 +39,15 @@ pub struct Reassignment {
     pub removing: Vec<i32>,
 }
 
+/// The end of one replica's log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ReplicaEnd {
+    /// The offset after its last record, committed or not.
+    pub offset: i64,
+    /// The leader epoch of its last record.
+    pub leader_epoch: i32,
+}
+
 impl Admin {
     /// Starts to move a partition to these brokers. The first one becomes the preferred leader. `None` cancels a
     /// running move.
@@ -115,7 +124,7 @@ impl Admin {
     }
 
     /// Returns the end of one broker's replica, committed or not, and the leader epoch of its last record.
-    pub async fn replica_log_end(&self, partition: &TopicPartition, broker: i32) -> Result<(i64, i32)> {
+    pub async fn replica_log_end(&self, partition: &TopicPartition, broker: i32) -> Result<ReplicaEnd> {
         let wanted = ListOffsetsPartition {
             partition_index: partition.partition,
             current_leader_epoch: -1,
@@ -133,7 +142,7 @@ impl Admin {
         let what =
             || format!("looking up the log end of {}-{} on broker {broker}", partition.topic, partition.partition);
         check_code(found.error_code, what, None).needs(&self.client, Operation::Describe, &partition.topic)?;
-        Ok((found.offset, found.leader_epoch))
+        Ok(ReplicaEnd { offset: found.offset, leader_epoch: found.leader_epoch })
     }
 
     async fn elect(&self, partitions: &[TopicPartition], election_type: i8) -> Result<()> {

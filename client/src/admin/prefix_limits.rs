@@ -7,7 +7,7 @@ use highwater_protocol::message::alter_limits_request::AlteredLimit;
 use highwater_protocol::message::describe_limits_response::DescribedLimit;
 use highwater_protocol::message::{AlterLimitsRequest, DescribeLimitsRequest};
 
-use super::Admin;
+use super::{Admin, ChangeMode};
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -45,10 +45,10 @@ impl Admin {
         &self,
         prefix: &str,
         limits: &BTreeMap<String, Option<String>>,
-        validate_only: bool,
+        mode: ChangeMode,
     ) -> Result<()> {
         let limits = limits.clone().into_iter().map(|(name, value)| AlteredLimit { name, value }).collect();
-        let request = AlterLimitsRequest { prefix: prefix.to_owned(), validate_only, limits };
+        let request = AlterLimitsRequest { prefix: prefix.to_owned(), validate_only: mode.is_dry_run(), limits };
         let response = self.client.call_controller(&request).await?;
         let doing = || format!("changing the limits of \"{prefix}\"");
         check_code(response.error_code, doing, response.error_message.as_deref()).needs(

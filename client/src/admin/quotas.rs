@@ -6,8 +6,8 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::message::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use highwater_protocol::message::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 
-use super::Admin;
 use super::results::{in_order, only};
+use super::{Admin, ChangeMode};
 use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
@@ -24,6 +24,15 @@ pub struct Quota {
     pub entity: QuotaEntity,
     /// The limits by name, as in `producer_byte_rate`.
     pub limits: BTreeMap<String, f64>,
+}
+
+/// The changes of one entity's limits, for [`Admin::alter_quotas`].
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct QuotaChange<'a> {
+    /// The user, client id or address that the quota applies to.
+    pub entity: &'a QuotaEntity,
+    /// The new values by name. `None` removes a limit.
+    pub limits: &'a BTreeMap<String, Option<f64>>,
 }
 
 impl Admin {
@@ -53,26 +62,17 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn alter_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
-        only(self.alter_quotas(&[(entity, limits)], false).await?)
+        only(self.alter_quotas(&[QuotaChange { entity, limits }], ChangeMode::Apply).await?)
     }
 
-    /// Checks whether [`Admin::alter_quota`] is possible, and changes nothing.
-    pub async fn check_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
-        only(self.alter_quotas(&[(entity, limits)], true).await?)
-    }
-
-    /// Changes the limits of several entities with one request, and returns the result of each. With `validate_only`, only checks
-    /// them.
-    pub async fn alter_quotas(
-        &self,
-        changes: &[(&QuotaEntity, &LimitChanges)],
-        validate_only: bool,
-    ) -> Result<Vec<Result<()>>> {
-        let entries = changes.iter().map(|(entity, limits)| quota_entry(entity, limits)).collect();
-        let request = AlterClientQuotasRequest { entries, validate_only };
+    /// Changes the limits of several entities with one request, and returns the result of each. A dry run only
+    /// checks them.
+    pub async fn alter_quotas(&self, changes: &[QuotaChange<'_>], mode: ChangeMode) -> Result<Vec<Result<()>>> {
+        let entries = changes.iter().map(|change| quota_entry(change.entity, change.limits)).collect();
+        let request = AlterClientQuotasRequest { entries, validate_only: mode.is_dry_run() };
         let response = self.client.call_controller(&request).await?;
 
-        let entities: Vec<QuotaEntity> = changes.iter().map(|(entity, _)| (*entity).clone()).collect();
+        let entities: Vec<QuotaEntity> = changes.iter().map(|change| change.entity.clone()).collect();
         let results = in_order(&entities, response.entries, |result| {
             result.entity.iter().map(|part| (part.entity_type.clone(), part.entity_name.clone())).collect()
         });

@@ -48,7 +48,7 @@ pub struct NodeBucket {
     /// Why the last backup of the cluster's state failed.
     pub backup_failure: Option<String>,
     /// How long ago a read of old records last failed, and why.
-    pub read_failure: Option<(Duration, String)>,
+    pub read_failure: Option<ReadFailure>,
 }
 
 /// The owner of a bucket's objects according to its `owner` object, which decides whether a cluster may change them.
@@ -122,16 +122,34 @@ impl Backup {
     }
 }
 
+/// A node's last failure to read old records from the bucket.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ReadFailure {
+    /// How long ago the read failed.
+    pub age: Duration,
+    /// Why it failed.
+    pub reason: String,
+}
+
+/// What [`Admin::describe_remote_storage`] returns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RemoteDetail {
+    /// Only the partitions.
+    Partitions,
+    /// Also the state of the bucket itself. This needs the permission to describe the cluster.
+    WithBucket,
+}
+
 impl Admin {
     /// Returns what a node has in its bucket for the partitions that it leads: of these topics, or of all that the client may
-    /// describe. `with_bucket` adds the state of the bucket itself, and needs the right to describe the cluster.
+    /// describe.
     ///
     /// The result is empty for Apache Kafka, and for a release without tiered storage.
     pub async fn describe_remote_storage(
         &self,
         node: i32,
         topics: Option<&[&str]>,
-        with_bucket: bool,
+        detail: RemoteDetail,
     ) -> Result<RemoteStorage> {
         let connection = self.client.connection(node).await?;
         if connection.version(ApiKey::DescribeRemoteStorage).is_err() {
@@ -139,7 +157,8 @@ impl Admin {
         }
 
         let topics = topics.map(|names| names.iter().map(|name| (*name).to_owned()).collect());
-        let response = connection.call(&DescribeRemoteStorageRequest { topics, include_bucket: with_bucket }).await?;
+        let include_bucket = detail == RemoteDetail::WithBucket;
+        let response = connection.call(&DescribeRemoteStorageRequest { topics, include_bucket }).await?;
         let action = || format!("describing the remote storage of node {node}");
         let checked = check_code(response.error_code, action, response.error_message.as_deref());
         checked.needs(&self.client, Operation::Describe, "")?;
@@ -172,7 +191,9 @@ fn bucket_of(bucket: DescribedBucket) -> NodeBucket {
         backup: backup_of(bucket.backup_interval_ms, bucket.backup_age_ms, bucket.led_ms),
         backup_age: duration(bucket.backup_age_ms),
         backup_failure: bucket.backup_failure,
-        read_failure: duration(bucket.read_failure_age_ms).zip(bucket.read_failure),
+        read_failure: duration(bucket.read_failure_age_ms)
+            .zip(bucket.read_failure)
+            .map(|(age, reason)| ReadFailure { age, reason }),
     }
 }
 

@@ -9,9 +9,9 @@ use highwater_protocol::message::restore_backup_response::KeptHistory;
 use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 use uuid::Uuid;
 
-use super::Admin;
 use super::restore_operation::RestoreOperation;
 use super::states::ClusterBackupState;
+use super::{Admin, OffsetQuery};
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::read_options::StartFrom;
@@ -187,6 +187,15 @@ pub struct RestoreWarning {
     pub subjects: Vec<String>,
 }
 
+/// How thoroughly [`Admin::verify_backups`] checks the bucket.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum BackupCheck {
+    /// Checks that the objects exist.
+    Presence,
+    /// Also has the nodes download all objects and check their CRCs.
+    Contents,
+}
+
 impl Admin {
     /// Returns the backups in the cluster's bucket, and the deleted topics that can be restored.
     pub async fn list_backups(&self) -> Result<BackupReport> {
@@ -198,10 +207,13 @@ impl Admin {
         self.call_restore(request(RestoreOperation::BackUpNow, None)?, "backing up").await.map(report)
     }
 
-    /// Compares the bucket with what the cluster believes it has, and uploads again what the disks still have. With `reads_bytes`, the
-    /// nodes download all objects and check their CRCs. [`BackupReport::is_complete`] tells whether nothing is missing afterwards.
-    pub async fn verify_backups(&self, reads_bytes: bool) -> Result<BackupReport> {
-        let operation = if reads_bytes { RestoreOperation::VerifyBytes } else { RestoreOperation::Verify };
+    /// Compares the bucket with what the cluster believes it has, and uploads again what the disks still have.
+    /// [`BackupReport::is_complete`] tells whether nothing is missing afterwards.
+    pub async fn verify_backups(&self, check: BackupCheck) -> Result<BackupReport> {
+        let operation = match check {
+            BackupCheck::Presence => RestoreOperation::Verify,
+            BackupCheck::Contents => RestoreOperation::VerifyBytes,
+        };
         self.call_restore(request(operation, None)?, "verifying backups").await.map(report)
     }
 
@@ -309,7 +321,7 @@ impl Admin {
     pub async fn unserved_partitions(&self, partitions: &[TopicPartition]) -> Result<Vec<TopicPartition>> {
         let wanted: Vec<_> = partitions
             .iter()
-            .map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest))
+            .map(|partition| OffsetQuery::new(&partition.topic, partition.partition, StartFrom::Latest))
             .collect();
         let mut unserved = Vec::new();
         for (partition, listed) in partitions.iter().zip(self.list_offsets_once(&wanted).await?) {

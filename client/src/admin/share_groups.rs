@@ -18,10 +18,11 @@ use highwater_protocol::message::{DescribeLagsRequest, ShareGroupDescribeRequest
 
 use super::states::GroupType;
 use super::topics::missing_result;
-use super::{Admin, CommittedOffset, GroupDescription, GroupListing, MemberDescription};
+use super::{Admin, CommittedOffset, GroupDescription, GroupEpochs, GroupListing, MemberDescription};
 use crate::cluster::Needs;
 use crate::denial::denied_name;
 use crate::error::{Kind, Result, check_code};
+use crate::topic_partition::TopicPartition;
 
 /// The type and the protocol type of a share group.
 const SHARE: &str = "share";
@@ -71,7 +72,7 @@ impl Admin {
             protocol_type: SHARE.to_owned(),
             kind: SHARE.to_owned(),
             protocol: described.assignor_name,
-            epochs: Some((described.group_epoch, described.assignment_epoch)),
+            epochs: Some(GroupEpochs { group: described.group_epoch, assignment: described.assignment_epoch }),
             coordinator,
             members: described.members.into_iter().map(member).collect(),
         })
@@ -114,17 +115,21 @@ impl Admin {
 
     /// Returns how many records wait for their time, by topic and partition. They are no lag. A record counts once the
     /// group has come to it, and partitions without any are left out. Only Highwater has delayed records.
-    pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<(String, i32), i64>> {
+    pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<TopicPartition, i64>> {
         let request = DescribeLagsRequest { share_group: group.to_owned(), ..Default::default() };
         let (_, response) = self.call_coordinator(group, &request, |response| Some(response.error_code)).await?;
         let result = (response.error_code, response.error_message.as_deref());
         self.check_share_code(result, "counting the delayed records of", group, "", Operation::Describe)?;
-        Ok(response.delayed.into_iter().map(|delayed| ((delayed.topic, delayed.partition), delayed.records)).collect())
+        Ok(response
+            .delayed
+            .into_iter()
+            .map(|delayed| (TopicPartition::new(delayed.topic, delayed.partition), delayed.records))
+            .collect())
     }
 
     /// Returns how many records a share group has yet to finish, by topic and partition: its lag, and the records that
     /// are backing off after a failed attempt. The number is `None` if the partition's leader does not say.
-    pub async fn queue_depths(&self, group: &str) -> Result<BTreeMap<(String, i32), Option<i64>>> {
+    pub async fn queue_depths(&self, group: &str) -> Result<BTreeMap<TopicPartition, Option<i64>>> {
         let mut depths = BTreeMap::new();
         let request = DescribeLagsRequest { share_group: group.to_owned(), wants_depths: true, ..Default::default() };
         match self.call_coordinator(group, &request, |response| Some(response.error_code)).await {
@@ -132,7 +137,8 @@ impl Admin {
                 let result = (response.error_code, response.error_message.as_deref());
                 self.check_share_code(result, "counting the records of", group, "", Operation::Describe)?;
                 for depth in response.depths {
-                    depths.insert((depth.topic, depth.partition), (depth.records >= 0).then_some(depth.records));
+                    let partition = TopicPartition::new(depth.topic, depth.partition);
+                    depths.insert(partition, (depth.records >= 0).then_some(depth.records));
                 }
             }
             Err(error) if error.kind() == Kind::Protocol => {}
@@ -143,7 +149,7 @@ impl Admin {
         if depths.is_empty() {
             for queue in self.share_group_offsets(group).await? {
                 let depth = if queue.start.is_some() { queue.lag } else { Some(0) };
-                depths.insert((queue.topic, queue.partition), depth);
+                depths.insert(TopicPartition::new(queue.topic, queue.partition), depth);
             }
         }
         Ok(depths)

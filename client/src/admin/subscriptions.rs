@@ -14,8 +14,8 @@ use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscrip
 use highwater_protocol::subscription::{DeliveryState, SubscriptionOperation};
 use tokio::task::JoinSet;
 
-use super::Admin;
 use super::results::answer_within;
+use super::{Admin, ChangeMode, SettingChange};
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to describe its partitions.
@@ -121,19 +121,19 @@ impl Admin {
         settings: &[(&str, &str)],
         dry_run: bool,
     ) -> Result<AlteredSubscription> {
-        let settings: Vec<_> = settings.iter().map(|(name, value)| (*name, Some(*value))).collect();
+        let settings: Vec<_> = settings.iter().map(|(name, value)| SettingChange::set(name, value)).collect();
         self.change_subscription(name, SubscriptionOperation::Create, &settings, dry_run).await
     }
 
-    /// Changes these settings, or with `dry_run` only checks them. `None` restores the default. The caller becomes the
-    /// owner. A new `url` drops the `headers.NAME` that the same call does not set. `start` cannot be changed.
+    /// Changes these settings, or in a dry run only checks them. The caller becomes the owner.
+    /// A new `url` drops the `headers.NAME` that the same call does not set. `start` cannot be changed.
     pub async fn alter_subscription(
         &self,
         name: &str,
-        settings: &[(&str, Option<&str>)],
-        dry_run: bool,
+        settings: &[SettingChange<'_>],
+        mode: ChangeMode,
     ) -> Result<AlteredSubscription> {
-        self.change_subscription(name, SubscriptionOperation::Alter, settings, dry_run).await
+        self.change_subscription(name, SubscriptionOperation::Alter, settings, mode.is_dry_run()).await
     }
 
     /// Stops delivery. Requests that are on their way get another 5 s, and a partition has [`DeliveryState::Paused`] after them.
@@ -192,11 +192,11 @@ impl Admin {
         &self,
         name: &str,
         operation: SubscriptionOperation,
-        settings: &[(&str, Option<&str>)],
+        settings: &[SettingChange<'_>],
         dry_run: bool,
     ) -> Result<AlteredSubscription> {
         let mut altered = Vec::new();
-        for &(name, value) in settings {
+        for &SettingChange { name, value } in settings {
             altered.push(AlteredSetting { name: name.to_owned(), value: value.map(str::to_owned) });
         }
         let request = AlterSubscriptionsRequest {

@@ -15,7 +15,7 @@ use highwater_protocol::message::{
     UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
-use super::{CommittedOffset, ConfigResource};
+use super::{CommittedOffset, ConfigResource, Downgrade};
 use crate::cluster::Client;
 use crate::fake_broker::{ReceivedRequest, ResponseFrame, TOPIC, start_broker};
 
@@ -87,7 +87,7 @@ async fn requests_to_older_brokers_omit_newer_fields() {
         assert_eq!(offsets, [CommittedOffset { topic: TOPIC.to_owned(), partition: 0, offset: 5 }]);
         let settings = admin.describe_configs(&ConfigResource::Topic(TOPIC.to_owned()), None, true).await;
         assert_eq!(settings.expect("describes settings"), []);
-        admin.set_feature("group.version", 0, true).await.expect("sets a feature");
+        admin.set_feature("group.version", 0, Downgrade::Allow).await.expect("sets a feature");
         admin.delete_topic(TOPIC).await.expect("deletes");
     }
 }

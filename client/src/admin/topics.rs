@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::results::{in_order, only};
-use super::{Admin, TIMEOUT_MS};
+use super::{Admin, ChangeMode, TIMEOUT_MS};
 use crate::cluster::{Needs, RETRY_BACKOFF, Topic};
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 
@@ -62,8 +62,17 @@ impl NewTopic {
     }
 }
 
+/// The number of partitions that a topic is to have, for [`Admin::grow_topics`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PartitionTotal<'a> {
+    /// The topic's name.
+    pub topic: &'a str,
+    /// The number of partitions afterwards, including the present ones.
+    pub total: i32,
+}
+
 impl Admin {
-    /// Creates a topic. With `validate_only`, only checks whether that is possible.
+    /// Creates a topic. With `dry_run`, only checks whether that is possible.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};
@@ -74,15 +83,15 @@ impl Admin {
     /// }
     /// # Ok(()) }
     /// ```
-    pub async fn create_topic(&self, topic: NewTopic, validate_only: bool) -> Result<()> {
-        only(self.create_topics(&[&topic], validate_only).await?)
+    pub async fn create_topic(&self, topic: NewTopic, dry_run: bool) -> Result<()> {
+        only(self.create_topics(&[&topic], ChangeMode::dry_run_if(dry_run)).await?)
     }
 
     /// Creates several topics with one request, and returns the result of each. Brokers accept 10,000 partitions in a request.
-    pub async fn create_topics(&self, topics: &[&NewTopic], validate_only: bool) -> Result<Vec<Result<()>>> {
+    pub async fn create_topics(&self, topics: &[&NewTopic], mode: ChangeMode) -> Result<Vec<Result<()>>> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let topics = topics.iter().map(|topic| creatable_topic(topic)).collect();
-        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
+        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: mode.is_dry_run() };
 
         let quota = QuotaWait::start();
         let response = loop {
@@ -169,20 +178,20 @@ impl Admin {
         Err(Error::broker(code, &format!("topic {name}"), None).needs(&self.client, Operation::Describe, name))
     }
 
-    /// Adds partitions to a topic until it has `total`. With `validate_only`, only checks whether that is possible.
-    pub async fn create_partitions(&self, name: &str, total: i32, validate_only: bool) -> Result<()> {
-        only(self.grow_topics(&[(name, total)], validate_only).await?)
+    /// Adds partitions to a topic until it has `total`. A dry run only checks whether that is possible.
+    pub async fn create_partitions(&self, name: &str, total: i32, mode: ChangeMode) -> Result<()> {
+        only(self.grow_topics(&[PartitionTotal { topic: name, total }], mode).await?)
     }
 
     /// Does what [`Admin::create_partitions`] does for several topics with one request, and returns the result of each.
-    pub async fn grow_topics(&self, totals: &[(&str, i32)], validate_only: bool) -> Result<Vec<Result<()>>> {
+    pub async fn grow_topics(&self, totals: &[PartitionTotal<'_>], mode: ChangeMode) -> Result<Vec<Result<()>>> {
         let mut names = Vec::new();
         let mut topics = Vec::new();
-        for &(name, count) in totals {
+        for &PartitionTotal { topic: name, total: count } in totals {
             names.push(name.to_owned());
             topics.push(CreatePartitionsTopic { name: name.to_owned(), count, assignments: None });
         }
-        let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
+        let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: mode.is_dry_run() };
 
         let quota = QuotaWait::start();
         let response = loop {

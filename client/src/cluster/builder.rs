@@ -294,7 +294,7 @@ impl ClientBuilderExt for ClientBuilder {
 }
 
 impl Client {
-    /// Returns whether the client was made by [`ClientBuilder::connect_through`], inside a node.
+    /// Returns whether the client was made by [`ClientBuilderExt::connect_through`], inside a node.
     pub(crate) fn is_embedded(&self) -> bool {
         self.shared.connector.is_some()
     }

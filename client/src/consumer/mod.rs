@@ -6,6 +6,7 @@ mod builder;
 pub(crate) mod exact;
 mod fetcher;
 mod membership;
+mod position;
 #[cfg(test)]
 mod tests;
 mod whole_topics;
@@ -23,6 +24,7 @@ use tokio::time::Instant;
 
 pub use builder::ConsumerBuilder;
 use membership::Membership;
+pub use position::PartitionPosition;
 
 use crate::error::{Error, Kind, Result};
 pub use crate::fetched::batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
@@ -214,10 +216,10 @@ impl Consumer {
     }
 
     /// Returns topic, partition and next offset of each partition.
-    pub fn positions(&self) -> Vec<(String, i32, i64)> {
+    pub fn positions(&self) -> Vec<PartitionPosition> {
         let partitions = self.shared.partitions.lock();
         let known = partitions.iter().filter(|state| state.is_owned && state.delivered >= 0);
-        known.map(|state| (state.topic.to_string(), state.partition, state.delivered)).collect()
+        known.map(|state| PartitionPosition::new(state.topic.to_string(), state.partition, state.delivered)).collect()
     }
 
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.

@@ -12,6 +12,15 @@ const CLOSE_WARNING_DELAY: Duration = Duration::from_secs(2);
 /// How long `close_within` waits after its limit, so that the hooks see the failed batches.
 const HOOKS_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The records that a producer still tries to write.
+#[derive(Clone, Debug)]
+pub struct Unacknowledged {
+    /// The number of records without an acknowledgement.
+    pub records: usize,
+    /// Why the first of them is not written, if an attempt has failed already.
+    pub cause: Option<Error>,
+}
+
 impl Producer {
     /// Waits for all records enqueued so far. Fails if any record has failed since the last such call, with their number and
     /// a reason.
@@ -51,8 +60,9 @@ impl Producer {
 
     /// Returns the number of records without an acknowledgement, and why the first of them fails to be written, if it
     /// has failed already. The producer continues to retry.
-    pub fn unacknowledged(&self) -> (usize, Option<Error>) {
-        self.handle.shared.accumulator.lock().unacknowledged()
+    pub fn unacknowledged(&self) -> Unacknowledged {
+        let (records, cause) = self.handle.shared.accumulator.lock().unacknowledged();
+        Unacknowledged { records, cause }
     }
 
     /// Sends the remaining records and stops the producer. Fails if any record has failed since the last
@@ -64,7 +74,7 @@ impl Producer {
         let accumulator = &self.handle.shared.accumulator;
         let reported = accumulator.lock().losses().reported();
         if tokio::time::timeout(CLOSE_WARNING_DELAY, self.wait_until_ended()).await.is_err() {
-            let (records, cause) = self.unacknowledged();
+            let Unacknowledged { records, cause } = self.unacknowledged();
             let cause = cause.map_or_else(|| "no response yet".to_owned(), |cause| cause.to_string());
             tracing::warn!(
                 "closing the producer takes longer, because {} are not acknowledged: {cause}",

@@ -31,6 +31,7 @@ use crate::error::{Error, Kind, Result, no_partition};
 use crate::property::{self, keys};
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
+pub use closing::Unacknowledged;
 pub use delivery::Delivery;
 pub use partitioner::Partitioner;
 use sender::{ProducerShared, RequestSettings, Sender};

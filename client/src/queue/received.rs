@@ -42,6 +42,15 @@ pub struct ReceivedRecord {
     pub record: Result<ConsumerRecord>,
 }
 
+/// One delivery of a record from a queue.
+#[derive(Clone, Debug)]
+pub struct DeliveryAttempt {
+    /// The receipt that settles the record.
+    pub receipt: Receipt,
+    /// The number of this attempt, from 1.
+    pub number: i32,
+}
+
 impl Received {
     pub(super) fn new(group: &str) -> Self {
         Self { group_tag: tag(group.as_bytes()), lock: Duration::ZERO, partitions: Vec::new() }
@@ -75,12 +84,13 @@ impl Received {
 
     /// Returns the receipts of all records, without decoding them.
     pub fn receipts(&self) -> impl Iterator<Item = Receipt> {
-        self.attempts().map(|(receipt, _)| receipt)
+        self.attempts().map(|attempt| attempt.receipt)
     }
 
     /// Returns the receipts of all records, each with the number of its record's delivery attempt.
-    pub fn attempts(&self) -> impl Iterator<Item = (Receipt, i32)> {
-        self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition))
+    pub fn attempts(&self) -> impl Iterator<Item = DeliveryAttempt> {
+        let attempts = self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition));
+        attempts.map(|(receipt, number)| DeliveryAttempt { receipt, number })
     }
 
     /// Returns the records, those of each partition in the order of their offsets.

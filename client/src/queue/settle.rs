@@ -103,6 +103,17 @@ struct Routed {
     record: RecordToSettle,
 }
 
+/// Consecutive records of one partition, for [`Queue::discard`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RecordRange {
+    /// The topic's id.
+    pub topic_id: Uuid,
+    /// The partition number.
+    pub partition: i32,
+    /// The offsets of the first and the last record.
+    pub offsets: RangeInclusive<i64>,
+}
+
 impl Queue {
     /// Settles records, and returns a result for each, in order. Retries while leaders change.
     ///
@@ -161,11 +172,10 @@ impl Queue {
         self.send(requests).await
     }
 
-    /// Makes the group forget [failed records](crate::admin::Admin::failed_records). Each range is named by topic id,
-    /// partition and offsets, and has a result.
-    pub async fn discard(&self, ranges: &[(Uuid, i32, RangeInclusive<i64>)]) -> Vec<Result<()>> {
+    /// Makes the group forget [failed records](crate::admin::Admin::failed_records). Each range has a result.
+    pub async fn discard(&self, ranges: &[RecordRange]) -> Vec<Result<()>> {
         let mut requests = Vec::with_capacity(ranges.len());
-        for (topic_id, partition, offsets) in ranges {
+        for RecordRange { topic_id, partition, offsets } in ranges {
             requests.push(Ok(RecordToSettle {
                 topic_id: *topic_id,
                 partition: *partition,

@@ -13,7 +13,8 @@ use serde::Serialize;
 
 use super::cache::{Cache, Keep};
 use super::error::{RegistryError, RegistryErrorKind, Result};
-use super::objects::{Definition, Reference, context_of, in_context};
+use super::objects::{ContextId, Definition, Reference, context_of, in_context};
+use super::options::SoftDeleted;
 use super::requests::{Registry, RegistryExt};
 use crate::ConsumerRecord;
 
@@ -156,7 +157,7 @@ impl Codec {
     }
 
     async fn fetch_encoder(&self, subject: &str, version: Option<i32>) -> Result<Encoder> {
-        let version = self.registry.version(subject, version, false).await?;
+        let version = self.registry.version(subject, version, SoftDeleted::Exclude).await?;
         if version.definition.rule_set.as_ref().is_some_and(highwater_schema::has_rules_for_writers) {
             let why = format!(
                 "{subject} has rules, which may encrypt fields, and this client does not run them: write with one that does"
@@ -176,7 +177,8 @@ impl Codec {
         let (context, id) = match name {
             SchemaId::Id(id) => (self.context.clone(), id),
             SchemaId::Guid(guid) => {
-                let (context, id) = self.registry.id_of_guid(&guid.to_string(), self.context.as_deref()).await?;
+                let ContextId { context, id } =
+                    self.registry.id_of_guid(&guid.to_string(), self.context.as_deref()).await?;
                 (Some(context), id)
             }
         };
@@ -219,8 +221,8 @@ impl CodecExt for Codec {
     async fn versions(&self, subject: &str) -> Result<Vec<Arc<Schema>>> {
         let subject = in_context(self.context.as_deref(), subject);
         let mut schemas = Vec::new();
-        for number in self.registry.versions(&subject, true).await? {
-            let version = self.registry.version(&subject, Some(number), true).await?;
+        for number in self.registry.versions(&subject, SoftDeleted::Include).await? {
+            let version = self.registry.version(&subject, Some(number), SoftDeleted::Include).await?;
             match self.registry.parse(context_of(&subject), &version.definition).await {
                 Ok(schema) => schemas.push(Arc::new(schema)),
                 // No record can be decoded with such a version either.
@@ -334,7 +336,7 @@ impl RegistrySourcesExt for Registry {
             let definition = match local(&subject, version) {
                 Some(definition) => definition,
                 None => {
-                    let stored = self.version(&subject, Some(version), true).await;
+                    let stored = self.version(&subject, Some(version), SoftDeleted::Include).await;
                     stored.map_err(|error| error.about(format_args!("reference {name}")))?.definition
                 }
             };
@@ -347,7 +349,7 @@ impl RegistrySourcesExt for Registry {
     }
 }
 
-/// A step of [`Registry::sources`], which keeps the steps on a stack.
+/// A step of [`RegistrySourcesExt::sources`], which keeps the steps on a stack.
 enum SourceTask {
     Fetch {
         reference: Reference,

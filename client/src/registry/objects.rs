@@ -5,6 +5,15 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
+/// The id that a schema has in one context.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+pub struct ContextId {
+    /// The context, which is `.` for the default one.
+    pub context: String,
+    /// The schema's id there.
+    pub id: i32,
+}
+
 /// The fields of a config by their names in a request, such as `compatibility`.
 pub type Config = serde_json::Map<String, Value>;
 

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::error::{RegistryError, RegistryErrorKind, Result};
-use super::objects::{Config, Definition, SubjectVersion, Verdict, context_of, in_context};
+use super::objects::{Config, ContextId, Definition, SubjectVersion, Verdict, context_of, in_context};
+use super::options::{Deletion, ExistingVersions, Inherited, SoftDeleted};
 use super::pace::Urgency;
 use super::servers::Servers;
 
@@ -75,8 +76,8 @@ impl Registry {
     }
 
     /// Returns the sorted subjects of a context, by default of the URL's. Those of another one have it in their names.
-    pub async fn subjects(&self, context: Option<&str>, with_deleted: bool) -> Result<Vec<String>> {
-        Ok(self.subject_list(context, with_deleted).await?.names)
+    pub async fn subjects(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<Vec<String>> {
+        Ok(self.subject_list(context, deleted).await?.names)
     }
 
     /// Returns whether a context has any subject.
@@ -87,12 +88,14 @@ impl Registry {
     }
 
     /// Returns the numbers of a subject's versions.
-    pub async fn versions(&self, subject: &str, with_deleted: bool) -> Result<Vec<i32>> {
+    pub async fn versions(&self, subject: &str, deleted: SoftDeleted) -> Result<Vec<i32>> {
+        let with_deleted = deleted == SoftDeleted::Include;
         self.get(&format!("/subjects/{}/versions?deleted={with_deleted}", escaped(subject))).await
     }
 
     /// Returns a version, by default the latest.
-    pub async fn version(&self, subject: &str, version: Option<i32>, with_deleted: bool) -> Result<SubjectVersion> {
+    pub async fn version(&self, subject: &str, version: Option<i32>, deleted: SoftDeleted) -> Result<SubjectVersion> {
+        let with_deleted = deleted == SoftDeleted::Include;
         let version = version.map_or_else(|| "latest".to_owned(), |number| number.to_string());
         let route = format!("/subjects/{}/versions/{version}?deleted={with_deleted}", escaped(subject));
         Ok(SubjectVersion { subject: subject.to_owned(), ..self.get(&route).await? })
@@ -105,13 +108,7 @@ impl Registry {
     }
 
     /// Returns a context and an id of the schema with a GUID: in the `preferred` context if it is there.
-    pub async fn id_of_guid(&self, guid: &str, preferred: Option<&str>) -> Result<(String, i32)> {
-        #[derive(Deserialize)]
-        struct ContextId {
-            context: String,
-            id: i32,
-        }
-
+    pub async fn id_of_guid(&self, guid: &str, preferred: Option<&str>) -> Result<ContextId> {
         let ids: Vec<ContextId> = match self.get(&format!("/schemas/guids/{}/ids", escaped(guid))).await {
             // An older registry has no GUIDs.
             Err(error) if error.kind() == RegistryErrorKind::Unsupported => {
@@ -122,7 +119,7 @@ impl Registry {
         };
         let preferred = preferred.map(str::to_owned).or_else(|| self.context()).unwrap_or_else(|| ".".to_owned());
         match ids.into_iter().min_by_key(|candidate| candidate.context != preferred) {
-            Some(best) => Ok((best.context, best.id)),
+            Some(best) => Ok(best),
             None => Err(RegistryError::new(RegistryErrorKind::NotFound, format!("no schema has the GUID {guid}"))),
         }
     }
@@ -192,7 +189,8 @@ impl Registry {
     }
 
     /// Soft-deletes a version or all of them, or permanently deletes what is soft-deleted. Returns their numbers.
-    pub async fn delete(&self, subject: &str, version: Option<i32>, is_permanent: bool) -> Result<Vec<i32>> {
+    pub async fn delete(&self, subject: &str, version: Option<i32>, deletion: Deletion) -> Result<Vec<i32>> {
+        let is_permanent = deletion == Deletion::Permanent;
         let subject = escaped(subject).to_string();
         match version {
             Some(number) => {
@@ -203,8 +201,9 @@ impl Registry {
         }
     }
 
-    /// Returns the config of a scope if it has its own, or with `is_inherited` the one in force.
-    pub async fn config(&self, scope: Option<&str>, is_inherited: bool) -> Result<Option<Config>> {
+    /// Returns the config of a scope if it has its own, or with [`Inherited::Include`] the one in force.
+    pub async fn config(&self, scope: Option<&str>, inherited: Inherited) -> Result<Option<Config>> {
+        let is_inherited = inherited == Inherited::Include;
         let route = format!("{}?defaultToGlobal={is_inherited}", scoped("config", scope));
         let Some(mut config) = if_found(self.get::<Config>(&route).await)? else { return Ok(None) };
         if let Some(level) = config.remove("compatibilityLevel") {
@@ -219,19 +218,21 @@ impl Registry {
         self.set(&scoped("config", scope), config).await
     }
 
-    /// Returns the mode of a scope if it has its own, or with `is_inherited` the one in force.
-    pub async fn mode(&self, scope: Option<&str>, is_inherited: bool) -> Result<Option<String>> {
+    /// Returns the mode of a scope if it has its own, or with [`Inherited::Include`] the one in force.
+    pub async fn mode(&self, scope: Option<&str>, inherited: Inherited) -> Result<Option<String>> {
         #[derive(Deserialize)]
         struct Answer {
             mode: String,
         }
 
+        let is_inherited = inherited == Inherited::Include;
         let route = format!("{}?defaultToGlobal={is_inherited}", scoped("mode", scope));
         Ok(if_found(self.get::<Answer>(&route).await)?.map(|answer| answer.mode))
     }
 
-    /// Sets the mode of a scope. `None` removes it. `is_forced` allows `IMPORT` where there are versions.
-    pub async fn set_mode(&self, scope: Option<&str>, mode: Option<&str>, is_forced: bool) -> Result<()> {
+    /// Sets the mode of a scope. `None` removes it.
+    pub async fn set_mode(&self, scope: Option<&str>, mode: Option<&str>, versions: ExistingVersions) -> Result<()> {
+        let is_forced = versions == ExistingVersions::Allow;
         let route = format!("{}?force={is_forced}", scoped("mode", scope));
         self.set(&route, mode.map(|mode| json!({ "mode": mode })).as_ref()).await
     }
@@ -275,7 +276,7 @@ pub trait RegistryExt {
     async fn is_confluent(&self) -> Result<bool>;
 
     /// Like [`Registry::subjects`], and says whether the registry may have left some out.
-    async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList>;
+    async fn subject_list(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<SubjectList>;
 
     /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
     fn may_be_cut(length: usize) -> bool;
@@ -298,7 +299,8 @@ impl RegistryExt for Registry {
         }
     }
 
-    async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {
+    async fn subject_list(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<SubjectList> {
+        let with_deleted = deleted == SoftDeleted::Include;
         let own = self.context().unwrap_or_else(|| ".".to_owned());
         let context = context.filter(|context| *context != own);
         let query = context_query("&subjectPrefix", context);

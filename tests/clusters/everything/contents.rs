@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use highwater_client::{Client, ConsumerRecord, Isolation, StartFrom};
+use highwater_client::{Client, ConsumerRecord, Isolation, PartitionPosition, StartFrom};
 use serde_json::Value;
 
 use super::followers::{DEAD_LETTERS, GROUP, QUEUE};
@@ -74,7 +74,7 @@ async fn read(client: &Client, topics: &[&str]) -> Vec<ConsumerRecord> {
         }
         records.extend(polled);
         let positions = consumer.positions();
-        ends.retain(|end| !positions.contains(&(end.topic.clone(), end.partition, end.offset)));
+        ends.retain(|end| !positions.contains(&PartitionPosition::new(&end.topic, end.partition, end.offset)));
         assert!(Instant::now() < deadline, "the consumer stays at {positions:?}, and has not reached {ends:?}");
     }
     records

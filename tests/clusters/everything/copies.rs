@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use highwater_client::Client;
+use highwater_client::admin::RemoteDetail;
 use highwater_tests::wait;
 use serde_json::Value;
 
@@ -42,7 +43,9 @@ pub(super) fn wait_for_backup(runtime: &tokio::runtime::Runtime, active: &Client
         for node in 1..=NODES as i32 {
             let passed = called.elapsed();
             let admin = active.admin();
-            let storage = runtime.block_on(admin.describe_remote_storage(node, None, true)).expect("the node answers");
+            let storage = runtime
+                .block_on(admin.describe_remote_storage(node, None, RemoteDetail::WithBucket))
+                .expect("the node answers");
             let of_partitions = storage.partitions.iter().map(|partition| partition.backup.as_ref());
             let of_cluster = storage.bucket.iter().map(|bucket| bucket.backup.as_ref());
             let mut backups = of_partitions.chain(of_cluster).flatten();

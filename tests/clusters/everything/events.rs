@@ -1,6 +1,7 @@
 //! What happens to the pipeline. Each round has one fault and one change.
 
 use highwater_client::ErrorCode;
+use highwater_client::admin::ChangeMode;
 use highwater_protocol::random::Random;
 use highwater_tests::s3;
 use highwater_tests::wait;
@@ -181,7 +182,7 @@ fn add_partition(pipeline: &Pipeline, topic: Topic) {
     let admin = pipeline.client.admin();
     wait::until_ok("the topic has another partition", DEADLINE, || {
         // An attempt that got no answer may have worked, so the result counts, and not the answer.
-        let answer = pipeline.runtime.block_on(admin.create_partitions(topic.name(), total, false));
+        let answer = pipeline.runtime.block_on(admin.create_partitions(topic.name(), total, ChangeMode::Apply));
         match pipeline.runtime.block_on(admin.describe_topic(topic.name())) {
             Ok(described) if described.partitions.len() == total as usize => Ok(()),
             _ => Err(format!("the last attempt got {answer:?}")),

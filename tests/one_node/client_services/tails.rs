@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use highwater_client::StartFrom;
+use highwater_client::admin::ChangeMode;
 
 use super::{TopicWithGroup, in_time};
 
@@ -15,7 +16,7 @@ async fn only_the_consumer_of_a_whole_topic_reads_added_partitions() -> highwate
     let whole = fixture.client.consumer().topic(&fixture.name).start_from(StartFrom::Latest);
     let mut whole = whole.set("metadata.max.age.ms", "1000")?.build().await?;
 
-    fixture.client.admin().create_partitions(&fixture.name, 3, false).await?;
+    fixture.client.admin().create_partitions(&fixture.name, 3, ChangeMode::Apply).await?;
     fixture.write([0, 1, 2, 2].map(|partition| fixture.record().partition(partition))).await;
     let mut read = Vec::new();
     while read.len() < 4 {

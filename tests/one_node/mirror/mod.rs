@@ -149,7 +149,7 @@ impl OneNodeCluster {
             for record in consumer.poll(100, std::time::Duration::from_millis(10)).await.expect("polls") {
                 words.push(format!("{}:{}", record.offset, String::from_utf8_lossy(&record.value.unwrap_or_default())));
             }
-            consumer.positions().first().is_some_and(|position| position.2 >= end)
+            consumer.positions().first().is_some_and(|position| position.offset >= end)
         })
         .await;
         words.join(" ")

@@ -3,6 +3,7 @@
 use std::process::{Command, Stdio};
 use std::sync::atomic::Ordering;
 
+use highwater_client::admin::ChangeMode;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::{CopyState, MirrorOperation};
@@ -40,7 +41,7 @@ async fn a_late_producer_is_noticed() {
     assert!(target.try_produce(0, "x", 1000).is_err());
 
     let admin = source.client().await.admin();
-    admin.create_partitions("t", 2, false).await.expect("adds a partition");
+    admin.create_partitions("t", 2, ChangeMode::Apply).await.expect("adds a partition");
     source.produce(1, "c");
     let promoted = wait::until_some("the topic is promoted", DEADLINE, || {
         Some(target.wire.call(&promotion, 0).expect("answers")).filter(|response| response.error_code == 0)
@@ -48,7 +49,7 @@ async fn a_late_producer_is_noticed() {
     assert_eq!(ends(&promoted), ["t-0 2/2", "t-1 1/1"]);
     assert_eq!(target.produce(0, "own"), 2);
 
-    admin.create_partitions("t", 3, false).await.expect("adds a partition");
+    admin.create_partitions("t", 3, ChangeMode::Apply).await.expect("adds a partition");
     source.produce(0, "late");
     source.produce(2, "late");
     calls::create_topic(&mut source.wire, "u", 1, &[]).expect("answers").expect("creates");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use highwater_client::admin::{Admin, DeliveryState, PartitionDelivery};
+use highwater_client::admin::{Admin, ChangeMode, DeliveryState, PartitionDelivery, SettingChange};
 use highwater_client::{Client, Error};
 use highwater_protocol::acl::{Acl, Operation, Permission, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
@@ -85,8 +85,9 @@ impl PushedTopic {
     }
 
     fn alter(&self, settings: &str) -> Option<String> {
-        let settings: Vec<_> = pairs(settings).into_iter().map(|(name, value)| (name, Some(value))).collect();
-        self.runtime.block_on(self.admin.alter_subscription("s", &settings, false)).expect("alters").secret
+        let settings: Vec<_> =
+            pairs(settings).into_iter().map(|(name, value)| SettingChange::set(name, value)).collect();
+        self.runtime.block_on(self.admin.alter_subscription("s", &settings, ChangeMode::Apply)).expect("alters").secret
     }
 
     /// Produces one batch. A word is a value, or `KEY=VALUE`.

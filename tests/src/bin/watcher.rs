@@ -5,7 +5,7 @@
 use std::error::Error;
 use std::time::Duration;
 
-use highwater_client::{Client, Consumer, GroupProtocol, StartFrom};
+use highwater_client::{Client, Consumer, GroupProtocol, PartitionPosition, StartFrom};
 
 const PARTITIONS: i32 = 2;
 const POLL: Duration = Duration::from_millis(500);
@@ -49,7 +49,7 @@ async fn read(name: String, mut consumer: Consumer) {
 
         let positions = consumer.positions();
         if positions != known_positions {
-            for (topic, partition, offset) in &positions {
+            for PartitionPosition { topic, partition, offset } in &positions {
                 println!("{name} position {topic} {partition} {offset}");
             }
             known_positions = positions;

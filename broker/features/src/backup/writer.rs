@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::admin::RemotePartition;
+use highwater_client::admin::{RemoteDetail, RemotePartition};
 use highwater_core::config::declared::tiering::REMOTE_BACKUP_MS;
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::image::Image;
@@ -401,7 +401,10 @@ async fn overdue_topics(shell: &Shell, image: &Image, interval: Duration) -> Vec
         let admin = client.admin();
         let mut calls = Vec::new();
         for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
-            calls.push(timeout(USAGE_WAIT, admin.describe_remote_storage(broker.node_id, None, false)));
+            calls.push(timeout(
+                USAGE_WAIT,
+                admin.describe_remote_storage(broker.node_id, None, RemoteDetail::Partitions),
+            ));
         }
         for answer in join_all(calls).await {
             if let Ok(Ok(storage)) = answer {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use highwater_client::StartFrom;
+use highwater_client::admin::OffsetQuery;
 use highwater_client::internal::{self, Target};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
@@ -81,13 +82,13 @@ pub(super) async fn source_ends(
     let mut lookups = Vec::new();
     for topic in metadata.topics.values() {
         for partition in &topic.partitions {
-            lookups.push((topic.name.clone(), partition.index, StartFrom::Latest));
+            lookups.push(OffsetQuery::new(&topic.name, partition.index, StartFrom::Latest));
         }
     }
     let listed = client.admin().list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
 
     let mut ends = ByPartition::new();
-    for ((topic, partition, _), listed) in lookups.into_iter().zip(listed) {
+    for (OffsetQuery { topic, partition, .. }, listed) in lookups.into_iter().zip(listed) {
         let end = listed.map(|listed| listed.offset).map_err(|error| error.to_string());
         ends.insert((topic, partition), end);
     }

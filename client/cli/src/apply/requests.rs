@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Admin, ConfigEntry, ConfigResource};
+use highwater_client::admin::{
+    Admin, ChangeMode, ConfigEntry, ConfigResource, PartitionTotal, QuotaChange, SettingChange, TopicConfigChanges,
+};
 use highwater_client::{ErrorCode, ScramMechanism};
 
 use super::change::{ClusterChange, Step};
@@ -85,13 +87,13 @@ impl Batch<'_> {
         self.send(admin, false).await
     }
 
-    async fn send(&self, admin: &Admin, validate_only: bool) -> Result<Vec<highwater_client::Result<()>>, Failure> {
-        let mut results = send(admin, &self.steps, validate_only).await?;
+    async fn send(&self, admin: &Admin, dry_run: bool) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+        let mut results = send(admin, &self.steps, dry_run).await?;
         if self.phase == Phase::NewTopics && self.steps.len() > 1 {
             // With a large default number of partitions, the request had too many.
             for (step, result) in self.steps.iter().zip(&mut results) {
                 if result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::PolicyViolation)) {
-                    *result = send(admin, &[step], validate_only).await?.into_iter().collect();
+                    *result = send(admin, &[step], dry_run).await?.into_iter().collect();
                 }
             }
         }
@@ -117,12 +119,8 @@ impl Batch<'_> {
     }
 }
 
-/// Sends steps of one kind. Only those that [`Batch::check`] names heed `validate_only`.
-async fn send(
-    admin: &Admin,
-    steps: &[&Step],
-    validate_only: bool,
-) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+/// Sends steps of one kind. Only those that [`Batch::check`] names heed `dry_run`.
+async fn send(admin: &Admin, steps: &[&Step], dry_run: bool) -> Result<Vec<highwater_client::Result<()>>, Failure> {
     /// Collects a value out of each step.
     macro_rules! each {
         ($pattern:pat => $value:expr) => {
@@ -130,26 +128,25 @@ async fn send(
         };
     }
     let Some(first) = steps.first() else { return Ok(Vec::new()) };
+    let mode = ChangeMode::dry_run_if(dry_run);
     Ok(match first {
-        Step::CreateTopic { .. } => {
-            admin.create_topics(&each!(Step::CreateTopic { topic, .. } => topic), validate_only).await?
-        }
+        Step::CreateTopic { .. } => admin.create_topics(&each!(Step::CreateTopic { topic, .. } => topic), mode).await?,
         Step::AddPartitions { .. } => {
-            let totals = each!(Step::AddPartitions { topic, total } => (topic.as_str(), *total));
-            admin.grow_topics(&totals, validate_only).await?
+            let totals = each!(Step::AddPartitions { topic, total } => PartitionTotal { topic, total: *total });
+            admin.grow_topics(&totals, mode).await?
         }
         Step::AlterSettings(ConfigResource::Topic(_), _) => {
-            let topics =
-                each!(Step::AlterSettings(ConfigResource::Topic(name), changes) => (name.as_str(), &changes[..]));
-            admin.alter_topic_configs(&topics, validate_only).await?
+            let topics = each!(Step::AlterSettings(ConfigResource::Topic(topic), changes) => TopicConfigChanges { topic, changes });
+            admin.alter_topic_configs(&topics, mode).await?
         }
         Step::AlterQuota(..) => {
-            admin.alter_quotas(&each!(Step::AlterQuota(entity, limits) => (entity, limits)), validate_only).await?
+            let changes = each!(Step::AlterQuota(entity, limits) => QuotaChange { entity, limits });
+            admin.alter_quotas(&changes, mode).await?
         }
         Step::DeleteTopic(_) => admin.delete_topics(&each!(Step::DeleteTopic(name) => name.clone())).await?,
         Step::AddMember(_) | Step::RemoveMember(_) => {
             let changes = each!(Step::AddMember(change) | Step::RemoveMember(change) => change.clone());
-            admin.alter_user_groups(&changes, validate_only).await?;
+            admin.alter_user_groups(&changes, dry_run).await?;
             vec![Ok(()); steps.len()]
         }
         Step::CreateAcl(_) => admin.create_each_acl(&each!(Step::CreateAcl(acl) => acl.clone())).await?,
@@ -157,13 +154,13 @@ async fn send(
             let deleted = admin.delete_each_acl(&each!(Step::DeleteAcl(acl) => acl.filter())).await?;
             deleted.into_iter().map(|result| result.map(drop)).collect()
         }
-        Step::AlterSettings(resource, changes) => vec![admin.alter_configs(resource, changes, validate_only).await],
+        Step::AlterSettings(resource, changes) => vec![admin.alter_configs(resource, changes, dry_run).await],
         Step::SetPassword { user, password } => vec![admin.set_password(user, password, &ScramMechanism::ALL).await],
         Step::DeleteUser(user) => vec![admin.delete_user(user).await],
-        Step::AlterLimits { prefix, limits } => vec![admin.alter_limits(prefix, limits, validate_only).await],
-        Step::AlterGroup(group, changes) => vec![admin.alter_group_configs(group, changes, validate_only).await],
+        Step::AlterLimits { prefix, limits } => vec![admin.alter_limits(prefix, limits, mode).await],
+        Step::AlterGroup(group, changes) => vec![admin.alter_group_configs(group, changes, dry_run).await],
         Step::SetSubscription { name, is_new, settings } => {
-            vec![set_subscription(admin, name, *is_new, settings, validate_only).await]
+            vec![set_subscription(admin, name, *is_new, settings, dry_run).await]
         }
         Step::DeleteSubscription(name) => vec![admin.delete_subscription(name).await],
         Step::SetReplicas { topic, partitions, replicas } => {
@@ -178,14 +175,15 @@ async fn set_subscription(
     name: &str,
     is_new: bool,
     settings: &[(String, Option<String>)],
-    validate_only: bool,
+    dry_run: bool,
 ) -> highwater_client::Result<()> {
-    let settings = settings.iter().map(|(name, value)| (name.as_str(), value.as_deref()));
+    let settings = settings.iter().map(|(name, value)| SettingChange { name, value: value.as_deref() });
     if !is_new {
-        return admin.alter_subscription(name, &settings.collect::<Vec<_>>(), validate_only).await.map(drop);
+        let changes: Vec<_> = settings.collect();
+        return admin.alter_subscription(name, &changes, ChangeMode::dry_run_if(dry_run)).await.map(drop);
     }
-    let settings: Vec<_> = settings.filter_map(|(name, value)| Some((name, value?))).collect();
-    if admin.create_subscription(name, &settings, validate_only).await?.secret.is_some() && !validate_only {
+    let settings: Vec<_> = settings.filter_map(|change| Some((change.name, change.value?))).collect();
+    if admin.create_subscription(name, &settings, dry_run).await?.secret.is_some() && !dry_run {
         let command = format!("highwater subscription alter {} --new-secret", crate::acl::quoted(name));
         eprintln!("the file names no secret for a new subscription: to check signatures, get one with `{command}`");
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_client::Broker;
-use highwater_client::admin::Feature;
+use highwater_client::admin::{Feature, RemoteDetail};
 use highwater_common::remote::Remote;
 use highwater_common::silence;
 use serde::Serialize;
@@ -48,7 +48,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let silent = silence::silent_brokers(&client, &cluster).await;
 
     let alive = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id));
-    let remote = Remote::ask(&admin, alive, Some(&[]), true).await;
+    let remote = Remote::ask(&admin, alive, Some(&[]), RemoteDetail::WithBucket).await;
     let buckets = remote.summary().map(|summary| summary.urls).unwrap_or_default();
     let state = |broker: &Broker| silence::state(silent.contains_key(&broker.id));
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::admin::{Admin, FORMATS, Feature, TRANSACTION_VERSION};
+use highwater_client::admin::{Admin, Downgrade, FORMATS, Feature, TRANSACTION_VERSION};
 use serde_json::{Value, json};
 
 use super::ClusterArguments;
@@ -196,14 +196,14 @@ async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
             eprintln!("ACLs begin to count on all nodes with authorizer.class.name");
         }
         confirm::destruction(&format!("raise {FORMATS} to {highest}"), arguments.yes)?;
-        admin.set_feature(FORMATS, highest, false).await?;
+        admin.set_feature(FORMATS, highest, Downgrade::Reject).await?;
     }
     let mut object = json!({ "level": highest, "was": levels.level });
     let mut reached = vec![format!("{FORMATS} is at level {highest}")];
     // These need no confirmation: they can be lowered again.
     for feature in &levels.kafka {
         if feature.highest > feature.level {
-            admin.set_feature(feature.name, feature.highest, false).await?;
+            admin.set_feature(feature.name, feature.highest, Downgrade::Reject).await?;
         }
         object[feature.json_name] = json!({ "level": feature.highest, "was": feature.level });
         reached.push(format!("{} at {}", feature.name, feature.highest));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode};
+use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode, PartitionPosition};
 use highwater_common::assignment::assign_from;
 use highwater_common::position::{Position, resolve};
 use highwater_common::wording;
@@ -152,7 +152,8 @@ impl<'a> PartitionReader<'a> {
                     new.extend(self.check_leaderless().await?);
                 }
                 if !new.is_empty() {
-                    let mut begin = consumer.positions();
+                    let positions = consumer.positions().into_iter();
+                    let mut begin: Vec<_> = positions.map(|next| (next.topic, next.partition, next.offset)).collect();
                     begin.retain(|(topic, partition, _)| self.is_read(topic, *partition));
                     begin.extend(new);
                     consumer = self.consumer(begin).await?;
@@ -314,7 +315,7 @@ impl<'a> PartitionReader<'a> {
 
     /// Finishes partitions that end with offsets without a record, such as those of transaction markers.
     fn finish_reached(&mut self, consumer: &mut Consumer) -> Result<(), Failure> {
-        for (topic, partition, position) in consumer.positions() {
+        for PartitionPosition { topic, partition, offset: position } in consumer.positions() {
             let end = self.ends.get(&topic).and_then(|ends| ends.get(&partition));
             if end.is_some_and(|end| position >= *end) {
                 self.finish(consumer, &topic, partition)?;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use highwater_client::admin::{Admin, ConfigChange, FORMATS, Operation, ShareGroupOffset};
+use highwater_client::admin::{Admin, ConfigChange, FORMATS, OffsetQuery, Operation, ShareGroupOffset};
 use highwater_client::internal::ShareConsumerExt;
-use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord, StartFrom};
+use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord, StartFrom, TopicPartition};
 use highwater_common::position::{OffsetRange, Position, check_not_deleted, reset_offsets};
 use highwater_common::subscription;
 use tokio::time::Instant;
@@ -223,7 +223,7 @@ async fn find_gaps(admin: &Admin, group: &str, topics: &[String]) -> Result<Gaps
     // A queue without a lag may have no leader, and the other partitions should not wait for one.
     queues.retain(|queue| topics.contains(&queue.topic) && queue.lag.is_some());
     let lookups: Vec<_> =
-        queues.iter().map(|queue| (queue.topic.clone(), queue.partition, StartFrom::Earliest)).collect();
+        queues.iter().map(|queue| OffsetQuery::new(&queue.topic, queue.partition, StartFrom::Earliest)).collect();
 
     let mut gaps = Gaps::default();
     for (queue, log_start) in queues.iter().zip(admin.list_offsets_each(&lookups).await?) {
@@ -279,7 +279,7 @@ impl ShareBacklog<'_> {
         let mut blocked = Vec::new();
         for queue in &queues {
             let lag = queue.lag.unwrap_or(0);
-            let depth = depths.get(&(queue.topic.clone(), queue.partition)).copied().flatten().unwrap_or(0);
+            let depth = depths.get(&TopicPartition::new(&queue.topic, queue.partition)).copied().flatten().unwrap_or(0);
             if lag == 0 && depth == 0 {
                 continue;
             }
@@ -316,7 +316,7 @@ impl ShareBacklog<'_> {
     /// Whether the queue may have records that are backing off or delayed.
     async fn has_waiting_records(&self, queue: &ShareGroupOffset) -> bool {
         match self.client.admin().delayed_records(self.group).await {
-            Ok(delayed) => delayed.contains_key(&(queue.topic.clone(), queue.partition)),
+            Ok(delayed) => delayed.contains_key(&TopicPartition::new(&queue.topic, queue.partition)),
             Err(_) => true,
         }
     }

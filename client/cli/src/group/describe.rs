@@ -39,7 +39,7 @@ struct GroupObject<'a> {
 
 impl<'a> From<&'a GroupDescription> for GroupObject<'a> {
     fn from(group: &'a GroupDescription) -> Self {
-        let (epoch, assignment_epoch) = group.epochs.unzip();
+        let (epoch, assignment_epoch) = group.epochs.map(|epochs| (epochs.group, epochs.assignment)).unzip();
         Self {
             group: &group.group,
             status: group.into(),
@@ -83,7 +83,7 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         return output::object(&GroupObject::from(&group));
     }
     let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
-    let epochs = group.epochs.map(|(epoch, assigned)| format!(", epoch {epoch}, assigned {assigned}"));
+    let epochs = group.epochs.map(|epochs| format!(", epoch {}, assigned {}", epochs.group, epochs.assignment));
     output::line(&output::escaped(&format!(
         "{}: {}, {}{protocol}{}, coordinated by node {}",
         group.group,

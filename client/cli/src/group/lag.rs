@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupListing, GroupState, ShareGroupOffset};
-use highwater_client::{Client, Error, ErrorCode, StartFrom};
+use highwater_client::admin::{
+    Admin, CommittedOffset, GroupDescription, GroupListing, GroupState, OffsetQuery, ShareGroupOffset,
+};
+use highwater_client::{Client, Error, ErrorCode, StartFrom, TopicPartition};
 use highwater_common::json::status::PartitionPosition;
 use highwater_common::{subscription, units, wording};
 use serde::Serialize;
@@ -103,7 +105,8 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
             Some(shared) => shared.lag,
             None => offset.and_then(|offset| logs.lag(partition, offset)),
         };
-        let later = (!delayed.is_empty()).then(|| delayed.get(partition).copied().unwrap_or(0));
+        let key = TopicPartition::new(&partition.0, partition.1);
+        let later = (!delayed.is_empty()).then(|| delayed.get(&key).copied().unwrap_or(0));
         let is_beyond_end = offset.is_some_and(|offset| logs.is_beyond_end(partition, offset));
         let (topic, partition) = partition;
         if is_json {
@@ -145,7 +148,7 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
 }
 
 /// Apache Kafka does not know the request, and has no delayed records.
-async fn delayed_records(admin: &Admin, group: &str) -> Result<BTreeMap<(String, i32), i64>, Error> {
+async fn delayed_records(admin: &Admin, group: &str) -> Result<BTreeMap<TopicPartition, i64>, Error> {
     match admin.delayed_records(group).await {
         Err(error) if subscription::is_absent(&error) => Ok(BTreeMap::new()),
         delayed => delayed,
@@ -329,8 +332,8 @@ impl LogOffsets {
             let count = counts.get(topic.as_str()).copied().unwrap_or(0);
             if usize::try_from(*partition).is_ok_and(|partition| partition < count) {
                 existing.push((topic.clone(), *partition));
-                queries.push((topic.clone(), *partition, StartFrom::Earliest));
-                queries.push((topic.clone(), *partition, StartFrom::Latest));
+                queries.push(OffsetQuery::new(topic, *partition, StartFrom::Earliest));
+                queries.push(OffsetQuery::new(topic, *partition, StartFrom::Latest));
             }
         }
 

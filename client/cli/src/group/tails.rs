@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
-use highwater_client::{Client, Isolation, Result, StartFrom};
+use highwater_client::{Client, Isolation, PartitionPosition, Result, StartFrom};
 use highwater_common::assignment::assign_from;
 
 /// The longest tail that is read, in offsets.
@@ -68,7 +68,7 @@ impl Tails {
                     tail.records.push(record.offset);
                 }
             }
-            for (topic, index, position) in consumer.positions() {
+            for PartitionPosition { topic, partition: index, offset: position } in consumer.positions() {
                 let partition = (topic, index);
                 if wanted.get(&partition).is_some_and(|tail| position >= tail.range.end) {
                     consumer.pause(&partition.0, index)?;

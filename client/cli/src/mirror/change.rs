@@ -1,7 +1,7 @@
 //! `mirror create` and `mirror alter`.
 
 use highwater_client::ErrorCode;
-use highwater_client::admin::{Mirror, Severity};
+use highwater_client::admin::{ChangeMode, Mirror, SettingChange, Severity};
 use highwater_common::position::instant;
 use highwater_common::{units, wording};
 use serde_json::json;
@@ -162,8 +162,8 @@ pub(super) async fn alter(AlterArguments { change, unset }: AlterArguments) -> R
     let admin = target.client().await?.admin();
     let mirror = admin.describe_mirror(&target.name).await?;
     remove_old_properties(&mut settings, &mirror);
-    let pairs: Vec<_> = settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
-    let changed = admin.alter_mirror(&target.name, &pairs, *dry_run).await?;
+    let pairs: Vec<_> = settings.iter().map(|(name, value)| SettingChange { name, value: value.as_deref() }).collect();
+    let changed = admin.alter_mirror(&target.name, &pairs, ChangeMode::dry_run_if(*dry_run)).await?;
 
     let object = json!({ "mirror": target.name, "result": "changed", "changed": changed, "dry_run": dry_run });
     let names = if changed.is_empty() { "nothing".to_owned() } else { changed.join(", ") };

@@ -1,5 +1,6 @@
 //! `mirror pause`, `resume`, `resync` and `delete`.
 
+use highwater_client::admin::UnpromotedTopics;
 use serde_json::json;
 
 use super::{Target, findings, promote};
@@ -66,7 +67,8 @@ pub(super) async fn delete(DeleteArguments { target, force, yes }: DeleteArgumen
     }
     let loss = if force { promote::loss(&admin, &target, &[]).await? } else { String::new() };
     confirm::destruction(&format!("delete {}{loss}", target.subject(&[])), yes)?;
-    admin.delete_mirror(&target.name, force).await?;
+    let unpromoted = if force { UnpromotedTopics::Promote } else { UnpromotedTopics::Reject };
+    admin.delete_mirror(&target.name, unpromoted).await?;
     report(&target, &[], "deleted")
 }
 

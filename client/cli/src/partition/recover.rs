@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Admin, BackupEnd, NodeChange, ReplicaFault};
+use highwater_client::admin::{Admin, BackupEnd, NodeChange, RemoteDetail, ReplicaEnd, ReplicaFault};
 use highwater_client::{ErrorCode, Kind, Partition, Topic, TopicPartition};
 use highwater_common::remote::Remote;
 use highwater_common::silence::ANSWER_TIMEOUT;
@@ -293,7 +293,7 @@ async fn backup_ends(
 
 async fn has_bucket(admin: &Admin) -> bool {
     let Ok(cluster) = admin.describe_cluster().await else { return false };
-    let remote = Remote::ask(admin, [cluster.controller], Some(&[]), true).await;
+    let remote = Remote::ask(admin, [cluster.controller], Some(&[]), RemoteDetail::WithBucket).await;
     remote.buckets.values().any(|bucket| bucket.url.is_some())
 }
 
@@ -331,6 +331,6 @@ async fn log_end(
         silent.insert(broker, reason.clone());
         return Err(reason);
     };
-    let (offset, leader_epoch) = answer.map_err(|error| error.to_string())?;
+    let ReplicaEnd { offset, leader_epoch } = answer.map_err(|error| error.to_string())?;
     Ok(LogEnd { offset, leader_epoch })
 }

@@ -25,6 +25,7 @@ use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{
     Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Kind, Partitioner, Producer, RecordMeta,
+    Unacknowledged,
 };
 use highwater_common::record::CliRecord;
 use highwater_common::{units, wording};
@@ -646,7 +647,7 @@ impl DelayReporter {
     }
 
     fn report(&mut self) {
-        let (records, cause) = self.producer.unacknowledged();
+        let Unacknowledged { records, cause } = self.producer.unacknowledged();
         let code = cause.as_ref().and_then(Error::code);
         if self.reported != Some(code) {
             self.reported = Some(code);

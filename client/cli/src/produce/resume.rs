@@ -148,7 +148,7 @@ impl EarlierRun {
         let mut consumer = assign_from(builder, topic, partition, range.start).build().await?;
 
         let mut deadline = Instant::now() + TIMEOUT;
-        while consumer.positions().pop().is_none_or(|(_, _, next)| next < range.end) {
+        while consumer.positions().pop().is_none_or(|next| next.offset < range.end) {
             for record in consumer.poll(POLL_RECORDS, POLL_INTERVAL).await? {
                 let hash = self.hash(&record.key, &record.value);
                 *self.in_topic.entry(hash).or_default() += 1;

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_client::admin::{Admin, ConfigResource, NewTopic};
+use highwater_client::admin::{Admin, ChangeMode, ConfigResource, NewTopic};
 use highwater_client::{Error, ErrorCode};
 use highwater_common::cleanup::Cleanup;
 use highwater_common::record::CliRecord;
@@ -64,7 +64,7 @@ impl KnownTopics {
         match self.known.get_mut(topic) {
             Some(known) if known.partitions >= needed || !known.is_new => {}
             Some(known) => {
-                self.admin.create_partitions(topic, needed, false).await?;
+                self.admin.create_partitions(topic, needed, ChangeMode::Apply).await?;
                 known.partitions = wait_for_partitions(&self.admin, topic, needed).await?;
             }
             None => {

@@ -5,7 +5,7 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
-use highwater_client::admin::TopicBackup;
+use highwater_client::admin::{RemoteDetail, TopicBackup};
 use highwater_client::{Client, TopicPartition};
 
 use crate::failure::Failure;
@@ -87,7 +87,8 @@ async fn restored_bytes(client: &Client, topics: &[TopicBackup]) -> Option<u64> 
     let partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
     let leaders: BTreeSet<i32> = partitions.map(|partition| partition.leader).filter(|leader| *leader >= 0).collect();
 
-    let asked = leaders.into_iter().map(|leader| admin.describe_remote_storage(leader, Some(&names), false));
+    let asked =
+        leaders.into_iter().map(|leader| admin.describe_remote_storage(leader, Some(&names), RemoteDetail::Partitions));
     let partitions = try_join_all(asked).await.ok()?.into_iter().flat_map(|described| described.partitions);
     u64::try_from(partitions.map(|partition| partition.local_bytes + partition.remote_bytes).sum::<i64>()).ok()
 }
@@ -104,7 +105,11 @@ async fn why_unserved(client: &Client, TopicPartition { topic, partition }: &Top
     let Some(leader) = leader_of(client, topic, *partition).await else {
         return format!("; {topic}-{partition} has no leader");
     };
-    let described = client.admin().describe_remote_storage(leader, Some(&[topic]), false).await.unwrap_or_default();
+    let described = client
+        .admin()
+        .describe_remote_storage(leader, Some(&[topic]), RemoteDetail::Partitions)
+        .await
+        .unwrap_or_default();
     let remote = described.partitions.into_iter().find(|remote| remote.partition == *partition);
     match remote.and_then(|remote| remote.failure) {
         Some(why) => format!("; {topic}-{partition} is trying again: {why}"),

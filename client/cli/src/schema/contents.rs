@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_client::internal::{RegistryExt, RegistrySourcesExt};
 use highwater_client::registry::{
-    Config, Definition, Reference, Registry, RegistryError, RegistryErrorKind, SubjectVersion, context_of, in_context,
+    Config, Definition, Inherited, Reference, Registry, RegistryError, RegistryErrorKind, SoftDeleted, SubjectVersion,
+    context_of, in_context,
 };
 use highwater_schema::{Checks, Schema, Source};
 use serde::Deserialize;
@@ -83,8 +84,8 @@ impl Contents {
         let mut scopes = BTreeSet::from_iter(subjects);
         scopes.insert(DEFAULT_CONTEXT.to_owned());
         // Some registries report a config, or a mode, also for a subject that does not exist.
-        let has_any_config = is_set(registry.config(NO_SUBJECT, false).await)?;
-        let has_any_mode = is_set(registry.mode(NO_SUBJECT, false).await)?;
+        let has_any_config = is_set(registry.config(NO_SUBJECT, Inherited::Exclude).await)?;
+        let has_any_mode = is_set(registry.mode(NO_SUBJECT, Inherited::Exclude).await)?;
         if registry.context().is_none() {
             scopes.extend(registry.contexts().await?.iter().map(|context| in_context(Some(context), "")));
             if !has_any_config {
@@ -152,8 +153,8 @@ impl Contents {
     async fn read_differing_configs(&mut self, registry: &Registry) -> Result<(), Failure> {
         let default = self.configs.remove(DEFAULT_CONTEXT);
         let names = std::mem::take(&mut self.configs).into_keys();
-        let requests =
-            stream::iter(names).map(async |name| Ok::<_, Failure>((registry.config(Some(&name), true).await?, name)));
+        let requests = stream::iter(names)
+            .map(async |name| Ok::<_, Failure>((registry.config(Some(&name), Inherited::Include).await?, name)));
         let all: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).try_collect().await?;
 
         for (config, name) in all {
@@ -221,11 +222,11 @@ pub(super) fn context_scope(subject: &str) -> String {
 
 /// Returns the config and the mode that a scope has of its own. Some registries have no modes, or no global scope.
 pub(super) async fn settings(registry: &Registry, name: &str) -> Result<(Option<Config>, Option<String>), Failure> {
-    let config = match registry.config(scope(name), false).await {
+    let config = match registry.config(scope(name), Inherited::Exclude).await {
         Err(error) if is_missing(&error, name) => None,
         config => config?,
     };
-    let mode = match registry.mode(scope(name), false).await {
+    let mode = match registry.mode(scope(name), Inherited::Exclude).await {
         Err(error) if is_missing(&error, name) => None,
         mode => mode?,
     };
@@ -259,7 +260,7 @@ pub(super) async fn subjects(registry: &Registry, with_deleted: bool) -> Result<
 }
 
 async fn subjects_in(registry: &Registry, context: Option<&str>, with_deleted: bool) -> Result<Vec<String>, Failure> {
-    let list = registry.subject_list(context, with_deleted).await?;
+    let list = registry.subject_list(context, SoftDeleted::include_if(with_deleted)).await?;
     if let Some(warning) = list.warning {
         eprintln!("warning: {warning}");
     }
@@ -272,11 +273,11 @@ pub(super) async fn versions(
     subject: &str,
     with_deleted: bool,
 ) -> Result<Vec<SubjectVersion>, Failure> {
-    let numbers = BTreeSet::from_iter(registry.versions(subject, with_deleted).await?);
+    let numbers = BTreeSet::from_iter(registry.versions(subject, SoftDeleted::include_if(with_deleted)).await?);
     let live = if with_deleted { live_numbers(registry, subject).await? } else { numbers.clone() };
     let mut versions = Vec::new();
     for number in numbers {
-        let mut version = registry.version(subject, Some(number), with_deleted).await?;
+        let mut version = registry.version(subject, Some(number), SoftDeleted::include_if(with_deleted)).await?;
         version.is_deleted = !live.contains(&number);
         versions.push(version);
     }
@@ -284,7 +285,7 @@ pub(super) async fn versions(
 }
 
 pub(super) async fn live_numbers(registry: &Registry, subject: &str) -> Result<BTreeSet<i32>, Failure> {
-    let numbers = registry.versions(subject, false).await.map_err(Failure::from);
+    let numbers = registry.versions(subject, SoftDeleted::Exclude).await.map_err(Failure::from);
     Ok(or_empty(numbers)?.into_iter().collect())
 }
 

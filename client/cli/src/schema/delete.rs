@@ -1,6 +1,6 @@
 //! `schema delete`: deletes subjects or versions, softly or permanently.
 
-use highwater_client::registry::Registry;
+use highwater_client::registry::{Deletion, Registry, SoftDeleted};
 use serde_json::json;
 
 use super::show::suggesting;
@@ -74,7 +74,7 @@ async fn numbered(registry: &Registry, name: &VersionName, is_permanent: bool) -
             acl::quoted(&name.subject)
         ))));
     }
-    let latest = registry.version(&name.subject, None, false).await?;
+    let latest = registry.version(&name.subject, None, SoftDeleted::Exclude).await?;
     Ok(VersionName::new(latest.subject, Some(latest.version)))
 }
 
@@ -87,10 +87,10 @@ fn describe(name: &VersionName) -> String {
 
 async fn delete(registry: &Registry, name: &VersionName, is_permanent: bool) -> Result<Vec<i32>, Failure> {
     let version = name.number();
-    match registry.delete(&name.subject, version, false).await {
+    match registry.delete(&name.subject, version, Deletion::Soft).await {
         Ok(_) if is_permanent => {}
         Err(error) if is_permanent && error.code().is_some_and(|code| ALREADY_DELETED.contains(&code)) => {}
         deleted => return Ok(deleted?),
     }
-    Ok(registry.delete(&name.subject, version, true).await?)
+    Ok(registry.delete(&name.subject, version, Deletion::Permanent).await?)
 }

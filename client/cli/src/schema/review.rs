@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use highwater_client::registry::{
-    Definition, Format, Reference, Registry, RegistryErrorKind, SubjectVersion, context_of, in_context,
+    Definition, Format, Inherited, Reference, Registry, RegistryErrorKind, SubjectVersion, context_of, in_context,
 };
 use highwater_schema::{Checks, Form, Policy, Role, Schema, SchemaError, Source, Steps};
 
@@ -260,9 +260,9 @@ async fn compare_here(
 
 /// Returns the level and the policy that a subject will have.
 async fn rules(registry: &Registry, subject: &str, coming: &Contents) -> Result<(String, Policy), Failure> {
-    let mut config = registry.config(Some(subject), true).await?.unwrap_or_default();
+    let mut config = registry.config(Some(subject), Inherited::Include).await?.unwrap_or_default();
     config.extend(coming.configs.get(&context_scope(subject)).cloned().unwrap_or_default());
-    config.extend(registry.config(Some(subject), false).await?.unwrap_or_default());
+    config.extend(registry.config(Some(subject), Inherited::Exclude).await?.unwrap_or_default());
     config.extend(coming.configs.get(subject).cloned().unwrap_or_default());
 
     let word = |key: &str| config.get(key).and_then(|value| value.as_str());

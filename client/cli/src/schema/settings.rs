@@ -1,6 +1,6 @@
 //! `schema config` and `schema mode`.
 
-use highwater_client::registry::Config;
+use highwater_client::registry::{Config, ExistingVersions, Inherited};
 use serde_json::{Value, json};
 
 use super::RegistryTarget;
@@ -124,12 +124,12 @@ pub(super) async fn config(arguments: ConfigArguments) -> Result<(), Failure> {
         registry.set_config(scope, Some(&changes)).await?;
     }
 
-    let own = registry.config(scope, false).await?.unwrap_or_default();
+    let own = registry.config(scope, Inherited::Exclude).await?.unwrap_or_default();
     // A registry ignores the fields that it does not know.
     if let Some(key) = changes.keys().find(|key| !own.contains_key(*key)) {
         return Err(Failure::error(format!("the registry has ignored {key}: check its spelling")));
     }
-    let in_force = registry.config(scope, true).await?.unwrap_or_default();
+    let in_force = registry.config(scope, Inherited::Include).await?.unwrap_or_default();
     if arguments.json {
         return output::object(&json!({ "subject": scope, "config": in_force, "own": own }));
     }
@@ -147,11 +147,12 @@ pub(super) async fn mode(arguments: ModeArguments) -> Result<(), Failure> {
     }
     let registry = arguments.target.open().await?;
     if arguments.reset || arguments.set.is_some() {
-        registry.set_mode(scope, arguments.set.as_deref(), arguments.force).await?;
+        let versions = if arguments.force { ExistingVersions::Allow } else { ExistingVersions::Reject };
+        registry.set_mode(scope, arguments.set.as_deref(), versions).await?;
     }
 
-    let own = registry.mode(scope, false).await?;
-    let in_force = registry.mode(scope, true).await?;
+    let own = registry.mode(scope, Inherited::Exclude).await?;
+    let in_force = registry.mode(scope, Inherited::Include).await?;
     if arguments.json {
         return output::object(&json!({ "subject": scope, "mode": in_force, "own": own }));
     }

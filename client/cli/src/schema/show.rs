@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use highwater_client::internal::suggestion;
-use highwater_client::registry::{Definition, Format, Registry, RegistryErrorKind, SubjectVersion};
+use highwater_client::registry::{Definition, Format, Registry, RegistryErrorKind, SoftDeleted, SubjectVersion};
 use serde_json::{Value, json};
 
 use super::{CONCURRENT_REQUESTS, RegistryTarget, VersionName, contents};
@@ -101,7 +101,7 @@ pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
 
 /// Returns nothing for a subject that was deleted since it was listed.
 async fn latest(registry: &Registry, subject: &str, with_deleted: bool) -> Result<Option<SubjectVersion>, Failure> {
-    match registry.version(subject, None, false).await {
+    match registry.version(subject, None, SoftDeleted::Exclude).await {
         Err(error) if error.kind() != RegistryErrorKind::NotFound => Err(error.into()),
         Err(_) if with_deleted => Ok(contents::versions(registry, subject, true).await?.pop()),
         version => Ok(version.ok()),
@@ -112,7 +112,8 @@ pub(super) async fn get(arguments: GetArguments) -> Result<(), Failure> {
     let registry = arguments.target.open().await?;
     let (definition, mut object) = match (&arguments.name, &arguments.id) {
         (Some(name), _) => {
-            let version = registry.version(&name.subject, name.number(), arguments.deleted).await;
+            let version =
+                registry.version(&name.subject, name.number(), SoftDeleted::include_if(arguments.deleted)).await;
             let stored = suggesting(&registry, &name.subject, version.map_err(Failure::from)).await?;
             let SubjectVersion { subject, version, id, guid, is_deleted, definition, .. } = stored;
             (
@@ -143,7 +144,7 @@ pub(super) async fn get(arguments: GetArguments) -> Result<(), Failure> {
 async fn by_id(registry: &Registry, id: &str) -> Result<(Definition, Value), Failure> {
     let (context, id) = match id.parse() {
         Ok(id) => (None, id),
-        Err(_) => registry.id_of_guid(id, None).await.map(|(context, id)| (Some(context), id))?,
+        Err(_) => registry.id_of_guid(id, None).await.map(|found| (Some(found.context), found.id))?,
     };
     Ok((registry.schema(context.as_deref(), id).await?, json!({ "id": id })))
 }

@@ -1,6 +1,8 @@
 //! Makes the changes of a plan.
 
-use highwater_client::registry::{Config, Registry, RegistryErrorKind, SubjectVersion};
+use highwater_client::registry::{
+    Config, Deletion, ExistingVersions, Inherited, Registry, RegistryErrorKind, SubjectVersion,
+};
 use highwater_common::wording;
 
 use super::SchemaPlan;
@@ -63,20 +65,22 @@ impl SchemaStep {
             Self::Import { version, mode_after } => {
                 let subject = Some(version.subject.as_str());
                 if is_first {
-                    registry.set_mode(subject, Some(IMPORT), true).await?;
+                    registry.set_mode(subject, Some(IMPORT), ExistingVersions::Allow).await?;
                 }
                 let imported = registry.import(version).await;
                 if is_last || imported.is_err() {
-                    let restored = registry.set_mode(subject, mode_after.as_deref(), true).await;
+                    let restored = registry.set_mode(subject, mode_after.as_deref(), ExistingVersions::Allow).await;
                     let note = "the subject stays in the mode IMPORT";
                     restored.map_err(|error| Failure::from(imported.clone().err().unwrap_or(error)).about(note))?;
                 }
                 imported?;
             }
-            Self::Delete { subject, version } => drop(registry.delete(subject, Some(*version), false).await?),
+            Self::Delete { subject, version } => drop(registry.delete(subject, Some(*version), Deletion::Soft).await?),
             Self::Register(candidate) => drop(candidate.register(registry).await?),
             Self::SetConfig(name, config) => registry.set_config(scope(name), Some(config)).await?,
-            Self::SetMode(name, mode) => registry.set_mode(scope(name), mode.as_deref(), true).await?,
+            Self::SetMode(name, mode) => {
+                registry.set_mode(scope(name), mode.as_deref(), ExistingVersions::Allow).await?
+            }
         }
         Ok(())
     }
@@ -85,7 +89,7 @@ impl SchemaStep {
 /// Says why a subject's mode forbids a registration, or with `is_import` an import. A mode that may not be read is left to the
 /// registry to enforce.
 pub(super) async fn obstacle(registry: &Registry, subject: &str, is_import: bool) -> Result<Option<String>, Failure> {
-    let mode = match registry.mode(Some(subject), true).await {
+    let mode = match registry.mode(Some(subject), Inherited::Include).await {
         Err(error) if matches!(error.kind(), RegistryErrorKind::Denied | RegistryErrorKind::Unsupported) => None,
         mode => mode?,
     };

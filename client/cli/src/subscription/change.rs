@@ -1,6 +1,6 @@
 //! `subscription create` and `subscription alter`.
 
-use highwater_client::admin::{Admin, AlteredSubscription};
+use highwater_client::admin::{Admin, AlteredSubscription, ChangeMode, SettingChange};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
 use highwater_common::subscription::{HEADERS, SECRET_URL};
 use highwater_protocol::subscription::NEW_SECRET;
@@ -91,8 +91,9 @@ pub(super) async fn alter(AlterArguments { change, unset, new_secret }: AlterArg
     }
 
     let admin = change.connect.client().await?.admin();
-    let pairs: Vec<_> = settings.0.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
-    let alter = async |dry_run| admin.alter_subscription(&change.name, &pairs, dry_run).await;
+    let pairs: Vec<_> =
+        settings.0.iter().map(|(name, value)| SettingChange { name, value: value.as_deref() }).collect();
+    let alter = async |dry_run| admin.alter_subscription(&change.name, &pairs, ChangeMode::dry_run_if(dry_run)).await;
     let altered = with_dead_letter_topic(&admin, &change.name, &settings, change.dry_run, alter).await?;
 
     if let Some(altered) = &altered {

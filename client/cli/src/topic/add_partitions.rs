@@ -1,5 +1,6 @@
 //! `topic add-partitions`: adds partitions to a topic.
 
+use highwater_client::admin::ChangeMode;
 use highwater_common::{cleanup, units, wording};
 use serde_json::json;
 
@@ -50,11 +51,11 @@ pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure
     };
 
     let admin = client.admin();
-    admin.create_partitions(name, total, true).await?;
+    admin.create_partitions(name, total, ChangeMode::DryRun).await?;
     let warning = cleanup::added_partitions_warning(&admin, name).await;
     confirm::deletion(warning.as_slice(), &format!("add partitions to {name}"), arguments.yes || arguments.dry_run)?;
     if !arguments.dry_run {
-        admin.create_partitions(name, total, false).await?;
+        admin.create_partitions(name, total, ChangeMode::Apply).await?;
     }
 
     let object = json!({ "topic": name, "partitions": total, "result": "changed", "dry_run": arguments.dry_run });

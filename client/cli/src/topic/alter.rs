@@ -1,7 +1,7 @@
 //! `topic alter`: changes the settings of topics, or their number of partitions.
 
 use highwater_client::Client;
-use highwater_client::admin::{ConfigChange, ConfigResource};
+use highwater_client::admin::{ChangeMode, ConfigChange, ConfigResource};
 use highwater_common::{cleanup, units};
 use serde_json::json;
 
@@ -63,7 +63,7 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     for name in &names {
         let resource = ConfigResource::Topic(name.clone());
         if let Some(total) = partitions {
-            admin.create_partitions(name, total, true).await?;
+            admin.create_partitions(name, total, ChangeMode::DryRun).await?;
             warnings.extend(cleanup::added_partitions_warning(&admin, name).await);
         }
         if !changes.is_empty() {
@@ -80,7 +80,7 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
             admin.alter_configs(&ConfigResource::Topic(name.clone()), &changes, false).await?;
         }
         if let Some(total) = partitions.filter(|_| !arguments.dry_run) {
-            admin.create_partitions(name, total, false).await?;
+            admin.create_partitions(name, total, ChangeMode::Apply).await?;
         }
 
         let object = json!({ "topic": name, "result": "changed", "dry_run": arguments.dry_run });

@@ -1,7 +1,7 @@
 //! Warns before partitions are added to a compacted topic. Compaction works within one partition, so the old value of
 //! a key that moves stays for ever, even after a tombstone.
 
-use highwater_client::admin::{Admin, ConfigResource};
+use highwater_client::admin::{Admin, ConfigResource, OffsetQuery};
 use highwater_client::{Result, StartFrom};
 
 use super::Cleanup;
@@ -29,7 +29,7 @@ async fn has_compacted_records(admin: &Admin, topic: &str) -> Result<bool> {
     let mut lookups = Vec::new();
     for partition in admin.describe_topic(topic).await?.partitions {
         let bounds = [StartFrom::Earliest, StartFrom::Latest];
-        lookups.extend(bounds.map(|bound| (topic.to_owned(), partition.index, bound)));
+        lookups.extend(bounds.map(|bound| OffsetQuery::new(topic, partition.index, bound)));
     }
     let mut bounds = admin.list_offsets_each(&lookups).await?.into_iter();
     while let (Some(start), Some(end)) = (bounds.next(), bounds.next()) {

@@ -1,7 +1,7 @@
 //! Finds the backups that leave the bucket because of a shorter `remote.delete.delay.ms`.
 
 use highwater_client::Result;
-use highwater_client::admin::{Admin, ClusterBackupState};
+use highwater_client::admin::{Admin, ClusterBackupState, RemoteDetail};
 use highwater_client::internal::AdminSynonymsExt;
 
 use super::settings::{DELETE_DELAY, Layers};
@@ -52,7 +52,7 @@ async fn lowered_delay_ms(admin: &Admin, alterations: &[Alteration<'_>]) -> Resu
             continue;
         }
 
-        let storage = admin.describe_remote_storage(broker.id, Some(&[]), true).await?;
+        let storage = admin.describe_remote_storage(broker.id, Some(&[]), RemoteDetail::WithBucket).await?;
         if storage.bucket.is_some_and(|bucket| bucket.url.is_some()) {
             delays.extend(after);
         }

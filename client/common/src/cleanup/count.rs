@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use highwater_client::admin::{Admin, ListedOffset};
+use highwater_client::admin::{Admin, ListedOffset, OffsetQuery, RemoteDetail};
 use highwater_client::{Result, StartFrom, Topic};
 
 use super::settings::Rule;
@@ -46,7 +46,7 @@ pub(super) async fn describe(admin: &Admin, tightenings: &[Tightening<'_>], now_
         };
         for partition in &topic.partitions {
             let positions: [_; LOOKUPS] = [StartFrom::Earliest, StartFrom::Latest, young, protected];
-            lookups.extend(positions.map(|position| (topic.name.clone(), partition.index, position)));
+            lookups.extend(positions.map(|position| OffsetQuery::new(&topic.name, partition.index, position)));
         }
     }
     let sizes = Sizes::ask(admin, tightenings).await;
@@ -109,7 +109,10 @@ impl Sizes {
         }
         leaders.retain(|leader| *leader >= 0);
 
-        let mut sizes = Self { remote: Remote::ask(admin, leaders.clone(), None, false).await, ..Self::default() };
+        let mut sizes = Self {
+            remote: Remote::ask(admin, leaders.clone(), None, RemoteDetail::Partitions).await,
+            ..Self::default()
+        };
         for leader in leaders {
             // Without a size, all records of a partition count.
             for replica in admin.replica_sizes(leader).await.unwrap_or_default() {

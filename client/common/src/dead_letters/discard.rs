@@ -1,5 +1,6 @@
 //! Lets letters stop waiting without sending their records.
 
+use highwater_client::queue::RecordRange;
 use std::collections::BTreeMap;
 
 use super::kept::{KeptLetters, failed_count, name_of};
@@ -46,7 +47,11 @@ impl DeadLetters {
                 discarded.blocking.push(name_of(&range));
             } else {
                 discarded.letters += failed_count(&range);
-                ranges.push((range.topic_id, range.partition, range.offsets));
+                ranges.push(RecordRange {
+                    topic_id: range.topic_id,
+                    partition: range.partition,
+                    offsets: range.offsets,
+                });
             }
         }
 

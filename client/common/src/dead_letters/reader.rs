@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
-use highwater_client::{Consumer, ErrorCode, StartFrom};
+use highwater_client::{Consumer, ErrorCode, PartitionPosition, StartFrom};
 use tokio::time::Instant;
 
 use super::kept::{KeptLetters, add_contents};
@@ -80,7 +80,7 @@ impl DeadLetterReader {
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Vec::new(),
                 records => records?,
             };
-            if let Some((_, _, next)) = consumer.positions().pop()
+            if let Some(PartitionPosition { offset: next, .. }) = consumer.positions().pop()
                 && next > range.start
             {
                 break (records, next.min(range.end));

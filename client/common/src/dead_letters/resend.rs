@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::admin::CommittedOffset;
-use highwater_client::queue::Queue;
+use highwater_client::queue::{Queue, RecordRange};
 use highwater_client::{Error, ErrorCode, Kind, Topic};
 use uuid::Uuid;
 
@@ -165,7 +165,8 @@ impl Resender {
         let mut impossible = Vec::new();
         for (letter, outcome) in &outcomes {
             if let (Some(topic_id), Outcome::Impossible(_)) = (letter.topic_id, outcome) {
-                impossible.push((topic_id, letter.partition, letter.offset..=letter.offset));
+                let offsets = letter.offset..=letter.offset;
+                impossible.push(RecordRange { topic_id, partition: letter.partition, offsets });
             }
         }
         // If this fails, they are only listed again.

@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
 use highwater_client::Client;
-use highwater_client::admin::{ConfigResource, LogDir, NodeMode};
+use highwater_client::admin::{ConfigResource, LogDir, NodeMode, RemoteDetail};
 use tokio::time::timeout;
 
 use self::causes::Symptoms;
@@ -169,7 +169,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
         dead_letters::warnings(&admin, unfenced.clone()),
         mirrors::warnings(&admin),
         limits::warnings(&admin),
-        Remote::ask(&admin, unfenced, None, true),
+        Remote::ask(&admin, unfenced, None, RemoteDetail::WithBucket),
     );
     remote.unanswered.retain(|node, _| !silent.contains_key(node));
 

@@ -1,6 +1,6 @@
 //! Looks up the offsets that a [`Position`] stands for in each partition.
 
-use highwater_client::admin::{Admin, CommittedOffset};
+use highwater_client::admin::{Admin, CommittedOffset, OffsetQuery};
 use highwater_client::{Error, StartFrom};
 
 use super::Position;
@@ -24,7 +24,7 @@ pub async fn resolve<const N: usize>(
     let starts = [&[StartFrom::Earliest, StartFrom::Latest], &times[..]].concat();
     let mut queries = Vec::new();
     for partition in partitions {
-        queries.extend(starts.iter().map(|start| (topic.to_owned(), *partition, *start)));
+        queries.extend(starts.iter().map(|start| OffsetQuery::new(topic, *partition, *start)));
     }
     // One call for all partitions: it waits for missing leaders, and so waits only once.
     let listed = admin.list_offsets_each(&queries).await?;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Worker;
+use crate::admin::OffsetQuery;
 use crate::group::Group;
 use crate::read_options::StartFrom;
 use crate::supervision::{LAG_INTERVAL, RunningCall, WorkerStatus};
@@ -45,7 +46,7 @@ pub(super) async fn watch_ends(group: Arc<Group>) {
         let mut lookups = Vec::new();
         for state in group.shared.partitions.lock().iter() {
             if state.is_owned && state.waiting_since.is_none() {
-                lookups.push((state.topic.to_string(), state.partition, StartFrom::Latest));
+                lookups.push(OffsetQuery::new(state.topic.to_string(), state.partition, StartFrom::Latest));
             }
         }
         if lookups.is_empty() {

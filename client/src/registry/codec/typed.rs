@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::{Codec, keep_if_true, misfit};
 use crate::ConsumerRecord;
+use crate::registry::SoftDeleted;
 use crate::registry::cache::Keep;
 use crate::registry::error::{RegistryError, RegistryErrorKind, Result};
 use crate::registry::objects::{context_of, in_context};
@@ -20,7 +21,7 @@ impl Codec {
     /// by default of the one that is the latest now. Name the version that your type was written for.
     pub async fn with_reader_schema(&self, subject: &str, version: Option<i32>) -> Result<Self> {
         let subject = in_context(self.context.as_deref(), subject);
-        let version = self.registry.version(&subject, version, false).await?;
+        let version = self.registry.version(&subject, version, SoftDeleted::Exclude).await?;
         let schema = self.registry.parse(context_of(&subject), &version.definition).await?;
         Ok(Self { reader: Some(Arc::new(schema)), ..self.clone() })
     }
@@ -110,8 +111,10 @@ impl Codec {
         };
 
         let mut ids = Vec::new();
-        for number in self.registry.versions(subject, true).await?.into_iter().rev().take(LATER_VERSIONS) {
-            let version = self.registry.version(subject, Some(number), true).await?;
+        for number in
+            self.registry.versions(subject, SoftDeleted::Include).await?.into_iter().rev().take(LATER_VERSIONS)
+        {
+            let version = self.registry.version(subject, Some(number), SoftDeleted::Include).await?;
             if version.id == id {
                 break;
             }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use highwater_client::admin::OffsetQuery;
 use highwater_client::internal::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom};
 use highwater_core::queue::{FailedRange, Origin};
@@ -392,7 +393,7 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
     }
 
     let lookups: Vec<_> =
-        drained.iter().map(|(topic, partition)| (topic.clone(), *partition, StartFrom::Latest)).collect();
+        drained.iter().map(|(topic, partition)| OffsetQuery::new(topic, *partition, StartFrom::Latest)).collect();
     let listed = client.admin().list_offsets_each(&lookups).await?;
     let ends: HashMap<_, _> = drained.into_iter().zip(listed).collect();
 

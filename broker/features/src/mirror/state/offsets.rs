@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
+use highwater_client::admin::OffsetQuery;
 use highwater_client::{Client, StartFrom, Topic, internal};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::image::Image;
@@ -186,8 +187,8 @@ impl LocalRanges {
         };
         let mut lookups = Vec::new();
         for &((_, partition), topic) in &unknown {
-            lookups.push((topic.to_owned(), partition, StartFrom::Earliest));
-            lookups.push((topic.to_owned(), partition, StartFrom::Latest));
+            lookups.push(OffsetQuery::new(topic, partition, StartFrom::Earliest));
+            lookups.push(OffsetQuery::new(topic, partition, StartFrom::Latest));
         }
         let listed = admin.list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
 

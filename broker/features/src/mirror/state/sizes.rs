@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use highwater_client::admin::OffsetQuery;
 use highwater_client::internal::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom, Topic};
 use highwater_core::config::declared::broker::{DEFAULT_REPLICATION_FACTOR, LOG_FREE_SPACE_FLOOR_BYTES};
@@ -101,7 +102,7 @@ fn estimate(offsets: i64, local_offsets: i64, local_bytes: i64) -> Option<i64> {
 async fn offsets(client: &Client, topics: &[Topic], at: StartFrom) -> Result<ByPartition, Error> {
     let mut lookups = Vec::new();
     for topic in topics {
-        lookups.extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, at)));
+        lookups.extend(topic.partitions.iter().map(|partition| OffsetQuery::new(&topic.name, partition.index, at)));
     }
     let listed = client.admin().list_offsets_each(&lookups).await?;
     Ok(listed.into_iter().flatten().map(|listed| ((listed.topic, listed.partition), listed.offset)).collect())

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use highwater_client::registry::SoftDeleted;
 use highwater_core::controller::mirrors::{Action, Edit, Mirror};
 use highwater_core::rejection::Rejection;
 use highwater_features::mirror::settings::{self, side_of};
@@ -72,7 +73,7 @@ pub(super) async fn alter(
     }
     let checks_registry = !request.force && response.changed.iter().any(|name| side_of(name) == REGISTRY);
     if checks_registry && let Some(registry) = source.registry() {
-        registry.subjects(None, false).await.map_err(|error| unusable(error.to_string()))?;
+        registry.subjects(None, SoftDeleted::Exclude).await.map_err(|error| unusable(error.to_string()))?;
     }
     if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }
 }

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, AlteredSubscription, PartitionDelivery, ResourceType, Subscription};
+use highwater_client::admin::{
+    Admin, AlteredSubscription, ChangeMode, PartitionDelivery, ResourceType, SettingChange, Subscription,
+};
 use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
 use highwater_common::json::console::{
     self, NewOffset, NewSecret, Setting, SubscriptionDetails, SubscriptionList, SubscriptionPartition,
@@ -153,13 +155,15 @@ impl Change {
         kind: ChangeKind,
         dry_run: bool,
     ) -> highwater_client::Result<AlteredSubscription> {
-        let settings: Vec<_> = self.settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
+        let settings: Vec<_> =
+            self.settings.iter().map(|(name, value)| SettingChange { name, value: value.as_deref() }).collect();
         match kind {
             ChangeKind::Create => {
-                let settings: Vec<_> = settings.iter().filter_map(|&(name, value)| Some((name, value?))).collect();
+                let settings: Vec<_> =
+                    settings.iter().filter_map(|change| Some((change.name, change.value?))).collect();
                 admin.create_subscription(&self.name, &settings, dry_run).await
             }
-            ChangeKind::Alter => admin.alter_subscription(&self.name, &settings, dry_run).await,
+            ChangeKind::Alter => admin.alter_subscription(&self.name, &settings, ChangeMode::dry_run_if(dry_run)).await,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use futures_util::future::join_all;
-use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
+use highwater_client::admin::{Admin, ChangeMode, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
 use highwater_client::{Isolation, StartFrom, Topic};
 use highwater_common::json::OffsetText;
 use highwater_common::json::console::{self, TopicDetails, TopicList};
@@ -239,7 +239,7 @@ pub(super) struct Growth {
 }
 
 pub(super) async fn add_partitions(caller: Caller, Json(Growth { topic, total }): Json<Growth>) -> Changed {
-    caller.client().await?.admin().create_partitions(&topic, total, false).await?;
+    caller.client().await?.admin().create_partitions(&topic, total, ChangeMode::Apply).await?;
     DONE
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::Path;
+use highwater_client::TopicPartition;
 use highwater_common::json::api::QueueDepth;
 use highwater_protocol::error_code::ErrorCode;
 
@@ -22,7 +23,7 @@ pub(in crate::http) async fn depth(
     admin.describe_share_group(&group).await?;
 
     let mut topics: BTreeMap<String, i64> = BTreeMap::new();
-    for ((topic, partition), depth) in admin.queue_depths(&group).await? {
+    for (TopicPartition { topic, partition }, depth) in admin.queue_depths(&group).await? {
         let Some(depth) = depth else {
             let message = format!("the leader of {topic}-{partition} has not reported its records: try again");
             return Err(HttpError::new(ErrorCode::BrokerNotAvailable, message));

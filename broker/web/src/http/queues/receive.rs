@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use highwater_client::internal::ReceivedExt;
-use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
+use highwater_client::queue::{DeliveryAttempt, Queue, Receive, Received, ReceivedRecord, Settlement};
 use highwater_common::json::api::{self, ReceiptText, ReceivedTrailer, UnreadableRecord};
 use highwater_common::json::http::Format;
 use highwater_features::record_schemas::{Decoder, SchemaIds, reserve_for_json};
@@ -157,7 +157,7 @@ async fn give_back(queue: &Queue, unsent: &Received) {
 /// attempt.
 async fn release(queue: &Queue, unsent: &Received, reason: &str) {
     let mut settlements = Vec::new();
-    for (receipt, attempt) in unsent.attempts() {
+    for DeliveryAttempt { receipt, number: attempt } in unsent.attempts() {
         let doublings = attempt.saturating_sub(1).clamp(0, DECODING_DOUBLINGS);
         settlements.push(Settlement::release(receipt, Some(DECODING_RETRY * (1 << doublings))).reason(reason));
     }

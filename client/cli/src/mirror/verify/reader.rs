@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use highwater_client::admin::OffsetQuery;
 use highwater_client::consumer::Fetch;
 use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode, Isolation, StartFrom};
 use highwater_common::wording;
@@ -94,7 +95,8 @@ impl<'a> RangeReader<'a> {
         isolation: Isolation,
         start: StartFrom,
     ) -> Result<Vec<Result<i64, Error>>, String> {
-        let queries: Vec<_> = places.iter().map(|&(topic, partition)| (topic.to_owned(), partition, start)).collect();
+        let queries: Vec<_> =
+            places.iter().map(|&(topic, partition)| OffsetQuery::new(topic, partition, start)).collect();
         let listed = self.client.admin().isolation(isolation).list_offsets_each(&queries).await;
         let listed = listed.map_err(|error| self.explain(&error))?;
         Ok(listed.into_iter().map(|result| result.map(|listed| listed.offset)).collect())
@@ -168,8 +170,8 @@ impl<'a> RangeReader<'a> {
             let position = consumer
                 .positions()
                 .into_iter()
-                .find(|(topic, partition, _)| self.current == Some((topic.as_str(), *partition)));
-            let position = position.map_or(from, |(.., position)| position);
+                .find(|next| self.current == Some((next.topic.as_str(), next.partition)));
+            let position = position.map_or(from, |next| next.offset);
             match polled {
                 Ok(records) => self.fetched.extend(records.into_iter().filter(|record| record.offset < self.left.end)),
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) && position > from => {

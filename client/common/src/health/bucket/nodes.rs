@@ -159,8 +159,8 @@ pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem>
 }
 
 fn recent_read_failure(bucket: &NodeBucket) -> Option<&str> {
-    let (age, why) = bucket.read_failure.as_ref()?;
-    if *age < READ_FAILURE_COUNTS { Some(why) } else { None }
+    let failure = bucket.read_failure.as_ref()?;
+    if failure.age < READ_FAILURE_COUNTS { Some(&failure.reason) } else { None }
 }
 
 /// Returns a warning if only some nodes make backups.

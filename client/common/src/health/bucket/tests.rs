@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use highwater_client::admin::{Backup, NodeBucket};
+use highwater_client::admin::{Backup, NodeBucket, ReadFailure};
 
 use super::*;
 
@@ -119,7 +119,7 @@ fn work_that_fails_is_late_sooner() {
 
 #[test]
 fn a_failed_read_counts_for_a_minute() {
-    let failed = |age| changed(|bucket, _| bucket.read_failure = Some((age, "404".to_owned())));
+    let failed = |age| changed(|bucket, _| bucket.read_failure = Some(ReadFailure { age, reason: "404".to_owned() }));
     check(&failed(MINUTE / 2), &["reads from the bucket fail on node 2 (404)"], &[]);
     check(&failed(MINUTE), &[], &[]);
 }

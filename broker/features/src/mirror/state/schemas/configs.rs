@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use highwater_client::Topic;
-use highwater_client::registry::{Config as Fields, RegistryError, RegistryErrorKind};
+use highwater_client::registry::{Config as Fields, Inherited, RegistryError, RegistryErrorKind, SoftDeleted};
 use highwater_core::controller::registry::{Config, SubjectName, SubjectSettings};
 use highwater_protocol::mirror::Severity;
 use highwater_services::feature_state::mirrors::findings::FindingKind;
@@ -32,7 +32,7 @@ impl SchemaPass<'_> {
     ) -> Result<Option<Fields>, RegistryError> {
         let is_own_context = name.is_context() && name.context == self.context;
         let scope = if is_own_context { None } else { Some(self.source_name(name)) };
-        let fields = match self.registry.config(scope.as_deref(), true).await {
+        let fields = match self.registry.config(scope.as_deref(), Inherited::Include).await {
             Err(error) if error.kind() == RegistryErrorKind::Unsupported => None,
             fields => fields?,
         };
@@ -65,7 +65,7 @@ impl SchemaPass<'_> {
         if self.is_highwater().await {
             return Ok(());
         }
-        let listed = BTreeSet::from_iter(self.registry.subjects(None, false).await?);
+        let listed = BTreeSet::from_iter(self.registry.subjects(None, SoftDeleted::Exclude).await?);
         let derived = topics.iter().flat_map(|topic| ["key", "value"].map(|part| format!("{}-{part}", topic.name)));
         let unlisted: Vec<String> = derived.filter(|subject| !listed.contains(subject)).collect();
 
@@ -74,7 +74,7 @@ impl SchemaPass<'_> {
     }
 
     async fn check_alias(&self, subject: &str) -> Result<(), RegistryError> {
-        let fields = self.registry.config(Some(subject), false).await?.unwrap_or_default();
+        let fields = self.registry.config(Some(subject), Inherited::Exclude).await?.unwrap_or_default();
         if let Some(target) = fields.get("alias").and_then(|alias| alias.as_str()).filter(|alias| !alias.is_empty()) {
             let message = format!(
                 "subject {subject} is an alias of {target}, and Highwater has no aliases: clients that look it up would fail \

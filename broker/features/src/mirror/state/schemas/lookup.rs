@@ -73,7 +73,10 @@ impl SchemaPass<'_> {
     async fn copy_holders(&self, context: &str, schema_id: SchemaId) -> Result<(), SourceError> {
         let (context, id) = match schema_id {
             SchemaId::Id(id) => (context.to_owned(), id),
-            SchemaId::Guid(guid) => self.registry.id_of_guid(&guid.to_string(), Some(context)).await?,
+            SchemaId::Guid(guid) => {
+                let found = self.registry.id_of_guid(&guid.to_string(), Some(context)).await?;
+                (found.context, found.id)
+            }
         };
         if context != self.context && self.registry.context().is_some() {
             return Ok(());

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use highwater_client::Topic;
 use highwater_client::internal::RegistryExt;
-use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
+use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind, SoftDeleted};
 use highwater_core::config::schema::DEFAULT_CONTEXT;
 use highwater_core::controller::registry::{Code, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
@@ -140,7 +140,7 @@ impl<'a> SchemaPass<'a> {
 
         let mut subjects = Vec::new();
         for context in &contexts {
-            let list = self.registry.subject_list(Some(context), true).await?;
+            let list = self.registry.subject_list(Some(context), SoftDeleted::Include).await?;
             if let Some(warning) = &list.warning {
                 self.pass.note(Severity::Warning, FindingKind::Schema, "", warning);
             }
@@ -201,7 +201,7 @@ impl<'a> SchemaPass<'a> {
         let names = subject.version_names();
         let Some(last) = names.iter().rfind(|name| self.compared.0.lock().contains(name)) else { return Ok(()) };
         let Some(own_id) = self.pass.shell.image().registry.version(last).map(|own| own.id) else { return Ok(()) };
-        if self.registry.version(text, Some(last.number), true).await?.id != own_id {
+        if self.registry.version(text, Some(last.number), SoftDeleted::Include).await?.id != own_id {
             self.compared.0.lock().retain(|name| name.subject != subject.name);
         }
         Ok(())
@@ -209,7 +209,7 @@ impl<'a> SchemaPass<'a> {
 
     /// Notes a subject whose latest version is not in its list.
     async fn check_latest(&self, text: &str, subject: &Subject) -> Result<(), RegistryError> {
-        let latest = self.registry.version(text, None, false).await?.version;
+        let latest = self.registry.version(text, None, SoftDeleted::Exclude).await?.version;
         if !subject.live.contains(&latest) {
             let message = format!(
                 "the registry lists only {} versions of {text}, and its latest is {latest}: the others are not copied, so \
@@ -222,7 +222,7 @@ impl<'a> SchemaPass<'a> {
     }
 
     async fn numbers(&self, subject: &str, with_deleted: bool) -> Result<BTreeSet<i32>, RegistryError> {
-        match self.registry.versions(subject, with_deleted).await {
+        match self.registry.versions(subject, SoftDeleted::include_if(with_deleted)).await {
             Err(error) if error.kind() == RegistryErrorKind::NotFound => Ok(BTreeSet::new()),
             numbers => numbers.map(BTreeSet::from_iter),
         }

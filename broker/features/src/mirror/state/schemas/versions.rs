@@ -2,7 +2,7 @@
 
 use futures_util::future::BoxFuture;
 use highwater_client::internal::RegistrySourcesExt;
-use highwater_client::registry::{RegistryErrorKind, SubjectVersion, context_of};
+use highwater_client::registry::{RegistryErrorKind, SoftDeleted, SubjectVersion, context_of};
 use highwater_core::controller::registry::{Code, RegistryError, VersionName};
 use highwater_protocol::mirror::Severity;
 use highwater_schema::limits::NESTING;
@@ -71,7 +71,10 @@ impl SchemaPass<'_> {
                 return Err(Obstacle::Unsupported(format!("{name} is more than {NESTING} references away")));
             }
 
-            let version = self.registry.version(&self.source_name(&name.subject), Some(name.number), true).await?;
+            let version = self
+                .registry
+                .version(&self.source_name(&name.subject), Some(name.number), SoftDeleted::Include)
+                .await?;
             let submission = submission(name, &version)?;
             for reference in &submission.references {
                 self.copy_version(&reference.target, depth + 1).await?;
