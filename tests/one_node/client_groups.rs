@@ -184,12 +184,12 @@ async fn members_come_and_go_and_go_on_where_the_group_is() {
         fixture.send(10).await;
         seen(&[&one, &two], 20).await;
         let group = fixture.described().await;
-        assert_eq!((group.state.as_str(), group.members.len()), ("Stable", 2));
-        assert_eq!(group.kind, if protocol == GroupProtocol::Classic { "classic" } else { "consumer" });
+        assert_eq!((group.state.name(), group.members.len()), ("Stable", 2));
+        assert_eq!(group.kind.name(), if protocol == GroupProtocol::Classic { "classic" } else { "consumer" });
         two.close().await;
         shared(&[&one]).await;
         one.close().await;
-        assert_eq!(fixture.described().await.state, "Empty");
+        assert_eq!(fixture.described().await.state.name(), "Empty");
         assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 20)).collect());
         fixture.send(1).await;
         let next = Reader::start(fixture.consumer(protocol)).await;

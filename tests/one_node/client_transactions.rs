@@ -117,7 +117,7 @@ impl ProxiedTopics {
 
     async fn until_aborted(&self, id: &str) {
         wait::until_async("the transaction is aborted", DEADLINE, async || {
-            self.client.admin().describe_transaction(id).await.expect("exists").state == "CompleteAbort"
+            self.client.admin().describe_transaction(id).await.expect("exists").state.name() == "CompleteAbort"
         })
         .await;
     }

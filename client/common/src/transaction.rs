@@ -3,7 +3,7 @@
 use highwater_client::admin::TransactionState;
 
 /// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
-pub fn is_unfinished(state: TransactionState) -> bool {
+pub fn is_unfinished(state: &TransactionState) -> bool {
     matches!(
         state,
         TransactionState::Ongoing

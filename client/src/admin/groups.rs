@@ -33,24 +33,12 @@ const RETRY: Duration = Duration::from_millis(100);
 pub struct GroupListing {
     /// The group id.
     pub group: String,
-    /// The state under Kafka's name: `Stable`, `Empty`, `PreparingRebalance`, …
-    pub state: String,
-    /// The protocol: `classic`, `consumer` or `share`.
-    pub kind: String,
+    /// The group's state.
+    pub state: GroupState,
+    /// The group's protocol.
+    pub kind: GroupType,
     /// The protocol type: `consumer`, `connect`, …; empty if the group never had a member.
     pub protocol_type: String,
-}
-
-impl GroupListing {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> GroupState {
-        GroupState::from_name(&self.state)
-    }
-
-    /// Returns `kind` as an enum.
-    pub fn group_type(&self) -> GroupType {
-        GroupType::from_name(&self.kind)
-    }
 }
 
 /// A group and its members.
@@ -58,12 +46,12 @@ impl GroupListing {
 pub struct GroupDescription {
     /// The group id.
     pub group: String,
-    /// The state under Kafka's name.
-    pub state: String,
+    /// The group's state.
+    pub state: GroupState,
     /// The protocol type: `consumer`, `connect`, …
     pub protocol_type: String,
-    /// The protocol: `classic`, `consumer` or `share`.
-    pub kind: String,
+    /// The group's protocol.
+    pub kind: GroupType,
     /// The assignor, once the group is stable.
     pub protocol: String,
     /// In the consumer protocol and in a share group: the epoch of the group, and the epoch of its target assignment.
@@ -72,18 +60,6 @@ pub struct GroupDescription {
     pub coordinator: i32,
     /// The members.
     pub members: Vec<MemberDescription>,
-}
-
-impl GroupDescription {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> GroupState {
-        GroupState::from_name(&self.state)
-    }
-
-    /// Returns `kind` as an enum.
-    pub fn group_type(&self) -> GroupType {
-        GroupType::from_name(&self.kind)
-    }
 }
 
 /// The epochs of a share group, or of a group in the consumer protocol.
@@ -184,9 +160,9 @@ impl Admin {
         });
         Ok(GroupDescription {
             group: described.group_id,
-            state: described.group_state,
+            state: GroupState::from_name(&described.group_state),
             protocol_type: "consumer".to_owned(),
-            kind: "consumer".to_owned(),
+            kind: GroupType::Consumer,
             protocol: described.assignor_name,
             epochs: Some(GroupEpochs { group: described.group_epoch, assignment: described.assignment_epoch }),
             coordinator,
@@ -220,9 +196,9 @@ impl Admin {
         });
         Ok(GroupDescription {
             group: described.group_id,
-            state: described.group_state,
+            state: GroupState::from_name(&described.group_state),
             protocol_type: described.protocol_type,
-            kind: "classic".to_owned(),
+            kind: GroupType::Classic,
             protocol: described.protocol_data,
             epochs: None,
             coordinator,

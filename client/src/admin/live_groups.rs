@@ -7,6 +7,7 @@ use highwater_protocol::message::ListGroupsRequest;
 use highwater_protocol::message::list_groups_response::ListedGroup;
 use tokio::time::Instant;
 
+use super::states::{GroupState, GroupType};
 use super::{Admin, GroupListing};
 use crate::cluster::{Client, RETRY_BACKOFF};
 use crate::error::{Error, Kind, Result, check_code};
@@ -86,9 +87,9 @@ pub(super) async fn groups_of(client: &Client, broker: i32) -> Result<Vec<GroupL
 fn listing(group: ListedGroup) -> GroupListing {
     GroupListing {
         group: group.group_id,
-        state: group.group_state,
+        state: GroupState::from_name(&group.group_state),
         // Brokers that do not name the type know only classic groups.
-        kind: if group.group_type.is_empty() { "classic".to_owned() } else { group.group_type },
+        kind: if group.group_type.is_empty() { GroupType::Classic } else { GroupType::from_name(&group.group_type) },
         protocol_type: group.protocol_type,
     }
 }

@@ -106,8 +106,8 @@ impl BackupReport {
 pub struct ClusterBackup {
     /// The cluster's id.
     pub cluster_id: String,
-    /// `own`, `recent` (it may be running), `stopped`, `taken_over`, `half_restored`, `no_backup` or `damaged`.
-    pub state: String,
+    /// Whether the cluster may be running, and whether its backup is usable.
+    pub state: ClusterBackupState,
     /// The time of the cluster's backup, in ms since 1970.
     pub saved_at_ms: Option<i64>,
     /// The cluster that has taken over from this one.
@@ -124,13 +124,6 @@ pub struct ClusterBackup {
     pub pinned_by: Vec<String>,
     /// Whether the cluster is a test restore: it was restored from another cluster, and has not taken over.
     pub is_rehearsal: bool,
-}
-
-impl ClusterBackup {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> ClusterBackupState {
-        ClusterBackupState::from_name(&self.state)
-    }
 }
 
 /// An abandoned backup series: the backups from before a recovery that lost records.
@@ -401,7 +394,7 @@ fn report(response: RestoreBackupResponse) -> BackupReport {
     let clusters = response.backups.into_iter().map(|cluster| ClusterBackup {
         cluster_id: cluster.cluster_id.to_string(),
         is_rehearsal: rehearsals.contains(&cluster.cluster_id.to_string()),
-        state: cluster.state,
+        state: ClusterBackupState::from_name(&cluster.state),
         saved_at_ms: known(cluster.saved_at_ms),
         taken_over_by: (!cluster.taken_over_by.is_nil()).then(|| cluster.taken_over_by.to_string()),
         topics: cluster.topics,

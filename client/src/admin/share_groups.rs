@@ -16,7 +16,7 @@ use highwater_protocol::message::describe_share_group_offsets_request::{
 use highwater_protocol::message::share_group_describe_response::Member;
 use highwater_protocol::message::{DescribeLagsRequest, ShareGroupDescribeRequest};
 
-use super::states::GroupType;
+use super::states::{GroupState, GroupType};
 use super::topics::missing_result;
 use super::{Admin, CommittedOffset, GroupDescription, GroupEpochs, GroupListing, MemberDescription};
 use crate::cluster::Needs;
@@ -44,14 +44,14 @@ pub struct ShareGroupOffset {
 impl GroupListing {
     /// Returns whether this is a share group.
     pub fn is_share_group(&self) -> bool {
-        self.group_type() == GroupType::Share
+        self.kind == GroupType::Share
     }
 }
 
 impl GroupDescription {
     /// Returns whether this is a share group. If so, [`Admin::share_group_offsets`] has its offsets.
     pub fn is_share_group(&self) -> bool {
-        self.group_type() == GroupType::Share
+        self.kind == GroupType::Share
     }
 }
 
@@ -68,9 +68,9 @@ impl Admin {
 
         Ok(GroupDescription {
             group: described.group_id,
-            state: described.group_state,
+            state: GroupState::from_name(&described.group_state),
             protocol_type: SHARE.to_owned(),
-            kind: SHARE.to_owned(),
+            kind: GroupType::Share,
             protocol: described.assignor_name,
             epochs: Some(GroupEpochs { group: described.group_epoch, assignment: described.assignment_epoch }),
             coordinator,

@@ -1,8 +1,10 @@
-//! The states and kinds that brokers report as text, as enums. The text stays in its field, because a newer broker may
-//! report a name that this client does not know.
+//! The states and kinds that brokers report as text, as enums. A newer broker may report a name that this client does
+//! not know, so each has a variant for unknown names.
+
+use std::fmt;
 
 /// The state of a group.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum GroupState {
     /// The group has no members.
@@ -20,10 +22,24 @@ pub enum GroupState {
     /// The group was deleted, or does not exist.
     Dead,
     /// A name that this release does not know.
-    Unknown,
+    Unknown(String),
 }
 
 impl GroupState {
+    /// Returns the name that brokers report, such as `PreparingRebalance`.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Empty => "Empty",
+            Self::PreparingRebalance => "PreparingRebalance",
+            Self::CompletingRebalance => "CompletingRebalance",
+            Self::Assigning => "Assigning",
+            Self::Reconciling => "Reconciling",
+            Self::Stable => "Stable",
+            Self::Dead => "Dead",
+            Self::Unknown(name) => name,
+        }
+    }
+
     pub(super) fn from_name(name: &str) -> Self {
         match name {
             "Empty" => Self::Empty,
@@ -33,13 +49,19 @@ impl GroupState {
             "Reconciling" => Self::Reconciling,
             "Stable" => Self::Stable,
             "Dead" => Self::Dead,
-            _ => Self::Unknown,
+            _ => Self::Unknown(name.to_owned()),
         }
     }
 }
 
+impl fmt::Display for GroupState {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(self.name())
+    }
+}
+
 /// The protocol of a group.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum GroupType {
     /// The members join, and one of them assigns the partitions.
@@ -49,22 +71,38 @@ pub enum GroupType {
     /// The members share partitions as a queue (KIP-932).
     Share,
     /// A name that this release does not know.
-    Unknown,
+    Unknown(String),
 }
 
 impl GroupType {
+    /// Returns the name that brokers report, such as `consumer`.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Classic => "classic",
+            Self::Consumer => "consumer",
+            Self::Share => "share",
+            Self::Unknown(name) => name,
+        }
+    }
+
     pub(super) fn from_name(name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {
             "classic" => Self::Classic,
             "consumer" => Self::Consumer,
             "share" => Self::Share,
-            _ => Self::Unknown,
+            _ => Self::Unknown(name.to_owned()),
         }
     }
 }
 
+impl fmt::Display for GroupType {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(self.name())
+    }
+}
+
 /// The state of a transactional id.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum TransactionState {
     /// The producer has not started a transaction.
@@ -84,10 +122,25 @@ pub enum TransactionState {
     /// The id has expired.
     Dead,
     /// A name that this release does not know.
-    Unknown,
+    Unknown(String),
 }
 
 impl TransactionState {
+    /// Returns the name that brokers report, such as `Ongoing`.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Empty => "Empty",
+            Self::Ongoing => "Ongoing",
+            Self::PrepareCommit => "PrepareCommit",
+            Self::PrepareAbort => "PrepareAbort",
+            Self::CompleteCommit => "CompleteCommit",
+            Self::CompleteAbort => "CompleteAbort",
+            Self::PrepareEpochFence => "PrepareEpochFence",
+            Self::Dead => "Dead",
+            Self::Unknown(name) => name,
+        }
+    }
+
     pub(super) fn from_name(name: &str) -> Self {
         match name {
             "Empty" => Self::Empty,
@@ -98,8 +151,14 @@ impl TransactionState {
             "CompleteAbort" => Self::CompleteAbort,
             "PrepareEpochFence" => Self::PrepareEpochFence,
             "Dead" => Self::Dead,
-            _ => Self::Unknown,
+            _ => Self::Unknown(name.to_owned()),
         }
+    }
+}
+
+impl fmt::Display for TransactionState {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(self.name())
     }
 }
 
@@ -132,7 +191,7 @@ impl MirroredTopicState {
 }
 
 /// The state of a cluster whose backup is in the bucket.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum ClusterBackupState {
     /// The backup belongs to the cluster that has answered.
@@ -150,10 +209,24 @@ pub enum ClusterBackupState {
     /// The cluster's backup cannot be read.
     Damaged,
     /// A name that this release does not know.
-    Unknown,
+    Unknown(String),
 }
 
 impl ClusterBackupState {
+    /// Returns the name that brokers report, such as `recent`.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::Own => "own",
+            Self::Recent => "recent",
+            Self::Stopped => "stopped",
+            Self::TakenOver => "taken_over",
+            Self::HalfRestored => "half_restored",
+            Self::NoBackup => "no_backup",
+            Self::Damaged => "damaged",
+            Self::Unknown(name) => name,
+        }
+    }
+
     pub(super) fn from_name(name: &str) -> Self {
         match name {
             "own" => Self::Own,
@@ -163,7 +236,28 @@ impl ClusterBackupState {
             "half_restored" => Self::HalfRestored,
             "no_backup" => Self::NoBackup,
             "damaged" => Self::Damaged,
-            _ => Self::Unknown,
+            _ => Self::Unknown(name.to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for ClusterBackupState {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_keeps_the_name_that_the_broker_reported() {
+        for name in ["Empty", "PreparingRebalance", "CompleteAbort", "taken_over", "share", "Future"] {
+            assert_eq!(GroupState::from_name(name).to_string(), name);
+            assert_eq!(GroupType::from_name(name).to_string(), name);
+            assert_eq!(TransactionState::from_name(name).to_string(), name);
+            assert_eq!(ClusterBackupState::from_name(name).to_string(), name);
         }
     }
 }

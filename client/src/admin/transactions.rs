@@ -28,19 +28,12 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct TransactionListing {
     /// The transactional id.
     pub id: String,
-    /// The state under Kafka's name: `Empty`, `Ongoing`, `PrepareCommit`, `CompleteAbort`, …
-    pub state: String,
+    /// The state of the last transaction.
+    pub state: TransactionState,
     /// The producer id.
     pub producer_id: i64,
     /// The coordinator's broker id.
     pub coordinator: i32,
-}
-
-impl TransactionListing {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> TransactionState {
-        TransactionState::from_name(&self.state)
-    }
 }
 
 /// A transactional id and its last transaction.
@@ -49,8 +42,8 @@ impl TransactionListing {
 pub struct TransactionDescription {
     /// The transactional id.
     pub id: String,
-    /// The state under Kafka's name.
-    pub state: String,
+    /// The state of the last transaction.
+    pub state: TransactionState,
     /// The producer id.
     pub producer_id: i64,
     /// The producer epoch.
@@ -66,14 +59,9 @@ pub struct TransactionDescription {
 }
 
 impl TransactionDescription {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> TransactionState {
-        TransactionState::from_name(&self.state)
-    }
-
     /// Returns whether the transaction is open, and not decided yet.
     pub fn is_open(&self) -> bool {
-        self.state() == TransactionState::Ongoing
+        self.state == TransactionState::Ongoing
     }
 }
 
@@ -109,7 +97,7 @@ impl Admin {
             for transaction in response.transaction_states {
                 listings.push(TransactionListing {
                     id: transaction.transactional_id,
-                    state: transaction.transaction_state,
+                    state: TransactionState::from_name(&transaction.transaction_state),
                     producer_id: transaction.producer_id,
                     coordinator: broker.id,
                 });
@@ -145,7 +133,7 @@ impl Admin {
 
         Ok(TransactionDescription {
             id: transaction.transactional_id,
-            state: transaction.transaction_state,
+            state: TransactionState::from_name(&transaction.transaction_state),
             producer_id: transaction.producer_id,
             producer_epoch: transaction.producer_epoch,
             coordinator,

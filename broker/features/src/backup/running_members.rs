@@ -42,7 +42,7 @@ impl Restore {
     async fn groups_with_members(&self) -> Option<BTreeSet<String>> {
         let client = self.shell.own_client().await.ok()?;
         let mut listed = client.admin().list_live_groups(MEMBER_CHECK_TIME).await.ok()?;
-        listed.groups.retain(|group| !matches!(group.state(), GroupState::Empty | GroupState::Dead));
+        listed.groups.retain(|group| !matches!(group.state, GroupState::Empty | GroupState::Dead));
         listed.missing.is_empty().then(|| listed.groups.into_iter().map(|group| group.group).collect())
     }
 }

@@ -96,7 +96,7 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     if members.is_empty() {
         return Finding::warning(Check::Members, text).advice("No consumer is running. Start one, and check its log");
     }
-    if described.state() != GroupState::Stable {
+    if described.state != GroupState::Stable {
         let advice = "If this persists, look for members that restart or time out";
         return Finding::warning(Check::Members, text).advice(advice);
     }

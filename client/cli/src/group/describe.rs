@@ -43,7 +43,7 @@ impl<'a> From<&'a GroupDescription> for GroupObject<'a> {
         Self {
             group: &group.group,
             status: group.into(),
-            r#type: &group.kind,
+            r#type: group.kind.name(),
             protocol_type: &group.protocol_type,
             protocol: &group.protocol,
             epoch,

@@ -183,7 +183,7 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
         return found.iter().try_for_each(|(group, partitions, sum)| {
             output::object(&GroupLagObject {
                 group: &group.group,
-                state: &group.state,
+                state: group.state.name(),
                 partitions: *partitions,
                 lag: sum.records,
                 unknown_partitions: sum.unknown,
@@ -199,7 +199,7 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
         };
         let fault = if sum.beyond_end > 0 { " (beyond the end)" } else { "" };
         let lag = format!("{}{unknown}{fault}", sum.records);
-        rows.push(vec![group.group.clone(), group.state.clone(), partitions.to_string(), lag]);
+        rows.push(vec![group.group.clone(), group.state.to_string(), partitions.to_string(), lag]);
     }
     output::table(&["GROUP", "STATE", "PARTITIONS", "LAG"], &rows)
 }
@@ -223,7 +223,7 @@ struct Progress {
 impl Progress {
     async fn of(admin: &Admin, group: &GroupListing) -> Result<Self, Error> {
         let offsets = Offsets::of(admin, &group.group, group.is_share_group()).await?;
-        if group.state() == GroupState::Empty {
+        if group.state == GroupState::Empty {
             return Ok(Self { offsets, uncommitted: BTreeSet::new() });
         }
         let uncommitted = match admin.describe_group(&group.group).await {

@@ -45,14 +45,16 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let matches =
         |wanted: &Option<String>, own: &str| wanted.as_ref().is_none_or(|filter| filter.eq_ignore_ascii_case(own));
     let mut groups = super::list_live(&arguments.connect.client().await?.admin()).await?;
-    groups.retain(|group| matches(&arguments.state, &group.state) && matches(&arguments.kind, &group.kind));
+    groups.retain(|group| matches(&arguments.state, group.state.name()) && matches(&arguments.kind, group.kind.name()));
     if arguments.json {
         return groups.iter().try_for_each(|GroupListing { group, state, kind, protocol_type, .. }| {
-            output::object(&ListedGroup { group, state, r#type: kind, protocol_type })
+            output::object(&ListedGroup { group, state: state.name(), r#type: kind.name(), protocol_type })
         });
     }
-    let rows: Vec<_> =
-        groups.into_iter().map(|group| vec![group.group, group.state, group.kind, group.protocol_type]).collect();
+    let rows: Vec<_> = groups
+        .into_iter()
+        .map(|group| vec![group.group, group.state.to_string(), group.kind.to_string(), group.protocol_type])
+        .collect();
     output::table(&["GROUP", "STATE", "TYPE", "PROTOCOL"], &rows)
 }
 

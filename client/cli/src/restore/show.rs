@@ -152,11 +152,11 @@ fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String
 }
 
 fn state(cluster: &ClusterBackup) -> String {
-    match (&cluster.taken_over_by, cluster.state()) {
+    match (&cluster.taken_over_by, &cluster.state) {
         (Some(newer), _) => format!("taken over by {newer}"),
         (None, ClusterBackupState::Own) => "this cluster".to_owned(),
         (None, ClusterBackupState::Recent) => "may be running".to_owned(),
-        (None, _) => cluster.state.replace('_', " "),
+        (None, _) => cluster.state.name().replace('_', " "),
     }
 }
 

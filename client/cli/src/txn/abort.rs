@@ -30,7 +30,7 @@ pub(super) async fn run(arguments: AbortArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let (result, sentence) = if admin.abort_transaction(id).await? {
         ("aborted", format!("aborted the transaction of {id}; its producer must be restarted"))
-    } else if admin.describe_transaction(id).await?.state.starts_with("Prepare") {
+    } else if admin.describe_transaction(id).await?.state.name().starts_with("Prepare") {
         let advice = "`highwater txn describe` shows the partitions that it waits for";
         ("unchanged", format!("the result of {id} is decided, and cannot be changed; {advice}"))
     } else {

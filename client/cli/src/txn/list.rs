@@ -87,12 +87,13 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
     let mut rows = Vec::new();
     for AgedTransaction { listing, open_ms } in transactions {
         if is_json {
-            let status = TransactionStatus { state: listing.state.clone(), coordinator: listing.coordinator, open_ms };
+            let status =
+                TransactionStatus { state: listing.state.to_string(), coordinator: listing.coordinator, open_ms };
             output::object(&ListedTransaction { id: &listing.id, producer_id: listing.producer_id, status })?;
         }
         rows.push(vec![
             listing.id,
-            listing.state,
+            listing.state.to_string(),
             listing.producer_id.to_string(),
             listing.coordinator.to_string(),
             open_ms.map_or_else(dash, seconds),
@@ -103,10 +104,10 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
 
 /// Whether the values of `--state` select a transaction.
 fn is_selected(listing: &TransactionListing, states: &[String]) -> bool {
-    if states.is_empty() || has_state(states, &listing.state) {
+    if states.is_empty() || has_state(states, listing.state.name()) {
         return true;
     }
-    has_state(states, OPEN) && is_unfinished(listing.state())
+    has_state(states, OPEN) && is_unfinished(&listing.state)
 }
 
 fn has_state(states: &[String], name: &str) -> bool {
@@ -140,7 +141,7 @@ async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Fai
     for OpenTransaction { partition, first_offset, producer_id } in open {
         let transaction = by_producer.get(&producer_id);
         let id = transaction.map(|transaction| transaction.listing.id.clone());
-        let state = transaction.map(|transaction| transaction.listing.state.clone());
+        let state = transaction.map(|transaction| transaction.listing.state.to_string());
         let open_ms = transaction.and_then(|transaction| transaction.open_ms);
         if is_json {
             output::object(&OpenTransactionObject {
@@ -183,7 +184,7 @@ async fn with_ages(admin: &Admin, filter: impl Fn(&TransactionListing) -> bool) 
 }
 
 async fn with_age(admin: &Admin, listing: TransactionListing) -> Result<AgedTransaction, Error> {
-    if !is_unfinished(listing.state()) {
+    if !is_unfinished(&listing.state) {
         return Ok(AgedTransaction { listing, open_ms: None });
     }
     let description = admin.describe_transaction(&listing.id).await?;

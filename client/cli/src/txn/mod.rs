@@ -34,7 +34,7 @@ pub(crate) async fn run(txn: Txn) -> Result<(), Failure> {
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(transaction: &TransactionDescription) -> Option<i64> {
-    if !is_unfinished(transaction.state()) {
+    if !is_unfinished(&transaction.state) {
         return None;
     }
     transaction.started_at.map(|start| now_ms().saturating_sub(start).max(0))

@@ -19,7 +19,7 @@ pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_
     let backups = admin.list_backups().await?;
 
     let mut sentences = Vec::new();
-    let own = backups.clusters.iter().find(|cluster| cluster.state() == ClusterBackupState::Own);
+    let own = backups.clusters.iter().find(|cluster| cluster.state == ClusterBackupState::Own);
     if own.and_then(|cluster| cluster.earliest_ms).is_some_and(expires_soon) {
         let sentence =
             "this deletes earlier backups: records that were trimmed, expired or compacted cannot be restored then";

@@ -106,7 +106,7 @@ pub(super) async fn list(caller: Caller) -> Answer<GroupList> {
         groups.push(Group {
             name: listing.group.clone(),
             may_describe: may_describe(&listing.group),
-            state: listing.state.clone(),
+            state: listing.state.to_string(),
             is_share: listing.is_share_group(),
             is_subscription: subscriptions.contains(&listing.group),
             members: loaded.as_ref().map(|group| group.description.members.len()),
@@ -145,7 +145,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer<GroupDetail
     let partitions = partitions.iter().map(|(&(topic, partition), progress)| progress.describe(topic, partition));
     answer(GroupDetails {
         status: (&group).into(),
-        kind: group.kind.clone(),
+        kind: group.kind.to_string(),
         is_subscription,
         assignor: group.protocol.clone(),
         members: group.members.iter().map(Into::into).collect(),

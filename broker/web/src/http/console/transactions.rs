@@ -18,7 +18,7 @@ use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, answ
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {
-    if !is_unfinished(transaction.state()) {
+    if !is_unfinished(&transaction.state) {
         return None;
     }
     let started = transaction.started_at?;
@@ -40,7 +40,7 @@ pub(super) async fn list(caller: Caller) -> Answer<TransactionList> {
     let listed = admin.list_transactions().await?;
     let deadline = Instant::now() + PART_WAIT;
     let requests = listed.iter().map(|listing| async {
-        if !is_unfinished(listing.state()) {
+        if !is_unfinished(&listing.state) {
             return None;
         }
         Some(part(deadline, "some transactions", admin.describe_transaction(&listing.id)).await)
@@ -53,7 +53,7 @@ pub(super) async fn list(caller: Caller) -> Answer<TransactionList> {
         let described = answer.and_then(|answer| note_missing(answer, &mut missing));
         let topics = described.iter().flat_map(|described| &described.partitions).map(|(topic, _)| topic.clone());
         let status = TransactionStatus {
-            state: described.as_ref().map_or(&listing.state, |described| &described.state).clone(),
+            state: described.as_ref().map_or(&listing.state, |described| &described.state).to_string(),
             coordinator: listing.coordinator,
             open_ms: described.as_ref().and_then(|described| open_ms(&caller, described)),
         };

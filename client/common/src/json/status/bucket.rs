@@ -80,7 +80,7 @@ impl From<&ClusterBackup> for ClusterBackupStatus {
     fn from(cluster: &ClusterBackup) -> Self {
         Self {
             cluster_id: cluster.cluster_id.clone(),
-            state: cluster.state.clone(),
+            state: cluster.state.to_string(),
             is_rehearsal: cluster.is_rehearsal,
             saved_at_ms: cluster.saved_at_ms,
             taken_over_by: cluster.taken_over_by.clone(),

@@ -17,7 +17,7 @@ pub struct GroupStatus {
 
 impl From<&GroupDescription> for GroupStatus {
     fn from(group: &GroupDescription) -> Self {
-        Self { state: group.state.clone(), coordinator: group.coordinator }
+        Self { state: group.state.to_string(), coordinator: group.coordinator }
     }
 }
 
@@ -94,6 +94,6 @@ pub struct TransactionStatus {
 impl TransactionStatus {
     /// The caller measures `open_ms`, because a command and a node have different clocks.
     pub fn new(transaction: &TransactionDescription, open_ms: Option<i64>) -> Self {
-        Self { state: transaction.state.clone(), coordinator: transaction.coordinator, open_ms }
+        Self { state: transaction.state.to_string(), coordinator: transaction.coordinator, open_ms }
     }
 }
