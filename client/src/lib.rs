@@ -10,6 +10,7 @@
 //! By default, keys get other partitions than from librdkafka: see [`Partitioner`].
 
 #![forbid(unsafe_code)]
+#![deny(missing_docs)]
 
 pub mod admin;
 mod backoff;
