@@ -1,6 +1,6 @@
 //! The client's view of a cluster: its brokers, the leader of each partition, and one connection per broker.
 
-mod builder;
+pub(crate) mod builder;
 mod needs;
 mod silence;
 #[cfg(test)]
@@ -535,12 +535,11 @@ impl Client {
                 Err(error) => Err(error),
             };
             match result {
-                Err(error) if error.is_retriable() => failures.push(error.to_string()),
+                Err(error) if error.is_retriable() => failures.push(error),
                 result => return result,
             }
         }
-        failures.dedup();
-        Err(Error::new(Kind::Connect, failures.join("; ")))
+        Err(Error::joined(Kind::Connect, &failures))
     }
 
     /// Returns the broker that this client runs in, if it does.

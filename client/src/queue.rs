@@ -5,7 +5,7 @@
 mod line;
 mod receipt;
 mod receive;
-mod received;
+pub(crate) mod received;
 mod settle;
 
 use std::collections::HashMap;
@@ -24,8 +24,8 @@ use uuid::Uuid;
 use self::line::Lines;
 pub use self::receipt::Receipt;
 pub use self::receive::Receive;
-pub use self::received::{Received, ReceivedRecord};
-pub use self::settle::Settlement;
+pub use self::received::{DeliveryAttempt, Received, ReceivedRecord};
+pub use self::settle::{RecordRange, Settlement};
 use crate::cluster::{Client, Needs, Topic};
 use crate::connection::Connection;
 use crate::denial::denied_name;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use highwater_client::admin::{GroupDescription, NewTopic};
+use highwater_client::admin::{ChangeMode, GroupDescription, NewTopic};
 use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
 use highwater_client::{
     Assignor, Client, Commit, Consumer, ConsumerBuilder, GroupProtocol, Kind, OffsetAndMetadata, Record, StartFrom,
@@ -184,12 +184,12 @@ async fn members_come_and_go_and_go_on_where_the_group_is() {
         fixture.send(10).await;
         seen(&[&one, &two], 20).await;
         let group = fixture.described().await;
-        assert_eq!((group.state.as_str(), group.members.len()), ("Stable", 2));
-        assert_eq!(group.kind, if protocol == GroupProtocol::Classic { "classic" } else { "consumer" });
+        assert_eq!((group.state.name(), group.members.len()), ("Stable", 2));
+        assert_eq!(group.kind.name(), if protocol == GroupProtocol::Classic { "classic" } else { "consumer" });
         two.close().await;
         shared(&[&one]).await;
         one.close().await;
-        assert_eq!(fixture.described().await.state, "Empty");
+        assert_eq!(fixture.described().await.state.name(), "Empty");
         assert_eq!(fixture.committed().await, (0..PARTITIONS).map(|partition| (partition, 20)).collect());
         fixture.send(1).await;
         let next = Reader::start(fixture.consumer(protocol)).await;
@@ -629,7 +629,7 @@ async fn a_group_that_begins_at_the_end_reads_added_partitions_whole() {
 
         fixture.node.restart();
         fixture.client = fixture.node.client().await;
-        fixture.client.admin().create_partitions(TOPIC, PARTITIONS + 1, false).await.expect("adds one");
+        fixture.client.admin().create_partitions(TOPIC, PARTITIONS + 1, ChangeMode::Apply).await.expect("adds one");
         let first = Record::new(TOPIC).partition(PARTITIONS).value("first");
         fixture.client.producer().build().send(first).await.expect("is written");
 

@@ -9,9 +9,9 @@ use highwater_protocol::message::restore_backup_response::KeptHistory;
 use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 use uuid::Uuid;
 
-use super::Admin;
 use super::restore_operation::RestoreOperation;
 use super::states::ClusterBackupState;
+use super::{Admin, OffsetQuery};
 use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::read_options::StartFrom;
@@ -106,8 +106,8 @@ impl BackupReport {
 pub struct ClusterBackup {
     /// The cluster's id.
     pub cluster_id: String,
-    /// `own`, `recent` (it may be running), `stopped`, `taken_over`, `half_restored`, `no_backup` or `damaged`.
-    pub state: String,
+    /// Whether the cluster may be running, and whether its backup is usable.
+    pub state: ClusterBackupState,
     /// The time of the cluster's backup, in ms since 1970.
     pub saved_at_ms: Option<i64>,
     /// The cluster that has taken over from this one.
@@ -124,13 +124,6 @@ pub struct ClusterBackup {
     pub pinned_by: Vec<String>,
     /// Whether the cluster is a test restore: it was restored from another cluster, and has not taken over.
     pub is_rehearsal: bool,
-}
-
-impl ClusterBackup {
-    /// Returns `state` as an enum.
-    pub fn state(&self) -> ClusterBackupState {
-        ClusterBackupState::from_name(&self.state)
-    }
 }
 
 /// An abandoned backup series: the backups from before a recovery that lost records.
@@ -187,6 +180,15 @@ pub struct RestoreWarning {
     pub subjects: Vec<String>,
 }
 
+/// How thoroughly [`Admin::verify_backups`] checks the bucket.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum BackupCheck {
+    /// Checks that the objects exist.
+    Presence,
+    /// Also has the nodes download all objects and check their CRCs.
+    Contents,
+}
+
 impl Admin {
     /// Returns the backups in the cluster's bucket, and the deleted topics that can be restored.
     pub async fn list_backups(&self) -> Result<BackupReport> {
@@ -198,10 +200,13 @@ impl Admin {
         self.call_restore(request(RestoreOperation::BackUpNow, None)?, "backing up").await.map(report)
     }
 
-    /// Compares the bucket with what the cluster believes it has, and uploads again what the disks still have. With `reads_bytes`, the
-    /// nodes download all objects and check their CRCs. [`BackupReport::is_complete`] tells whether nothing is missing afterwards.
-    pub async fn verify_backups(&self, reads_bytes: bool) -> Result<BackupReport> {
-        let operation = if reads_bytes { RestoreOperation::VerifyBytes } else { RestoreOperation::Verify };
+    /// Compares the bucket with what the cluster believes it has, and uploads again what the disks still have.
+    /// [`BackupReport::is_complete`] tells whether nothing is missing afterwards.
+    pub async fn verify_backups(&self, check: BackupCheck) -> Result<BackupReport> {
+        let operation = match check {
+            BackupCheck::Presence => RestoreOperation::Verify,
+            BackupCheck::Contents => RestoreOperation::VerifyBytes,
+        };
         self.call_restore(request(operation, None)?, "verifying backups").await.map(report)
     }
 
@@ -309,7 +314,7 @@ impl Admin {
     pub async fn unserved_partitions(&self, partitions: &[TopicPartition]) -> Result<Vec<TopicPartition>> {
         let wanted: Vec<_> = partitions
             .iter()
-            .map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest))
+            .map(|partition| OffsetQuery::new(&partition.topic, partition.partition, StartFrom::Latest))
             .collect();
         let mut unserved = Vec::new();
         for (partition, listed) in partitions.iter().zip(self.list_offsets_once(&wanted).await?) {
@@ -389,7 +394,7 @@ fn report(response: RestoreBackupResponse) -> BackupReport {
     let clusters = response.backups.into_iter().map(|cluster| ClusterBackup {
         cluster_id: cluster.cluster_id.to_string(),
         is_rehearsal: rehearsals.contains(&cluster.cluster_id.to_string()),
-        state: cluster.state,
+        state: ClusterBackupState::from_name(&cluster.state),
         saved_at_ms: known(cluster.saved_at_ms),
         taken_over_by: (!cluster.taken_over_by.is_nil()).then(|| cluster.taken_over_by.to_string()),
         topics: cluster.topics,

@@ -42,6 +42,15 @@ pub struct ReceivedRecord {
     pub record: Result<ConsumerRecord>,
 }
 
+/// One delivery of a record from a queue.
+#[derive(Clone, Debug)]
+pub struct DeliveryAttempt {
+    /// The receipt that settles the record.
+    pub receipt: Receipt,
+    /// The number of this attempt, from 1.
+    pub number: i32,
+}
+
 impl Received {
     pub(super) fn new(group: &str) -> Self {
         Self { group_tag: tag(group.as_bytes()), lock: Duration::ZERO, partitions: Vec::new() }
@@ -73,24 +82,15 @@ impl Received {
         self.partitions.iter().map(|(_, partition)| partition.records.len()).sum()
     }
 
-    /// Returns whether a batch is compressed, so that decoding may take long.
-    #[doc(hidden)]
-    pub fn is_compressed(&self) -> bool {
-        let mut batches = self.partitions.iter().flat_map(|(_, partition)| {
-            let mut left = partition.records.clone();
-            std::iter::from_fn(move || Batch::split_off(&mut left).ok())
-        });
-        batches.any(|batch| batch.header.compression() != Ok(crate::Compression::None))
-    }
-
     /// Returns the receipts of all records, without decoding them.
     pub fn receipts(&self) -> impl Iterator<Item = Receipt> {
-        self.attempts().map(|(receipt, _)| receipt)
+        self.attempts().map(|attempt| attempt.receipt)
     }
 
     /// Returns the receipts of all records, each with the number of its record's delivery attempt.
-    pub fn attempts(&self) -> impl Iterator<Item = (Receipt, i32)> {
-        self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition))
+    pub fn attempts(&self) -> impl Iterator<Item = DeliveryAttempt> {
+        let attempts = self.partitions.iter().flat_map(|(_, partition)| deliveries(self.group_tag, partition));
+        attempts.map(|(receipt, number)| DeliveryAttempt { receipt, number })
     }
 
     /// Returns the records, those of each partition in the order of their offsets.
@@ -111,6 +111,22 @@ impl Received {
                 ReceivedRecord { topic: Arc::clone(&topic), receipt, attempt, record }
             })
         })
+    }
+}
+
+/// Internal methods of [`Received`] that inspect its batches.
+pub trait ReceivedExt {
+    /// Returns whether a batch is compressed, so that decoding may take long.
+    fn is_compressed(&self) -> bool;
+}
+
+impl ReceivedExt for Received {
+    fn is_compressed(&self) -> bool {
+        let mut batches = self.partitions.iter().flat_map(|(_, partition)| {
+            let mut left = partition.records.clone();
+            std::iter::from_fn(move || Batch::split_off(&mut left).ok())
+        });
+        batches.any(|batch| batch.header.compression() != Ok(crate::Compression::None))
     }
 }
 
@@ -156,7 +172,11 @@ impl Batches {
         };
         let Self { topic, partition, .. } = self;
         let message = format!("{topic}-{partition}: cannot read offset {offset}: {why}. To skip it, reject the record");
-        Err(Error::new(Kind::Corrupt, message))
+        let failure = Error::new(Kind::Corrupt, message);
+        match &self.open {
+            Ok(_) => Err(failure),
+            Err(error) => Err(failure.with_source(error.clone())),
+        }
     }
 
     /// Starts to decode the next batch, unless it ends before `offset`.

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::error::{RegistryError, RegistryErrorKind, Result};
-use super::objects::{Config, Definition, SubjectVersion, Verdict, context_of, in_context};
+use super::objects::{Config, ContextId, Definition, SubjectVersion, Verdict, context_of, in_context};
+use super::options::{Deletion, ExistingVersions, Inherited, SoftDeleted};
 use super::pace::Urgency;
 use super::servers::Servers;
 
@@ -22,7 +23,6 @@ const PAGE: usize = 1000;
 const MAX_LIST_BYTES: usize = 256 << 20;
 
 /// The subjects that a registry has listed.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SubjectList {
     /// In sorted order.
@@ -45,13 +45,6 @@ impl Registry {
         Self { servers: Arc::new(servers), urgency: Urgency::Awaited }
     }
 
-    /// Returns a clone that keeps to its pace also while the registry rejects nothing.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn in_background(&self) -> Self {
-        Self { urgency: Urgency::Background, ..self.clone() }
-    }
-
     /// Returns the URL that has answered last, without its login.
     pub fn url(&self) -> String {
         self.servers.url().to_string()
@@ -66,17 +59,6 @@ impl Registry {
     pub async fn cluster_id(&self) -> Result<Option<String>> {
         let answer: serde_json::Value = self.get("/v1/metadata/id").await?;
         Ok(answer["scope"]["clusters"]["kafka-cluster"].as_str().map(str::to_owned))
-    }
-
-    /// Whether the registry names a cluster of registries, which only Confluent's does.
-    #[doc(hidden)]
-    pub async fn is_confluent(&self) -> Result<bool> {
-        match self.get::<serde_json::Value>("/v1/metadata/id").await {
-            Err(error) if matches!(error.kind(), RegistryErrorKind::Unsupported | RegistryErrorKind::NotFound) => {
-                Ok(false)
-            }
-            answer => Ok(answer?["scope"]["clusters"]["schema-registry-cluster"].is_string()),
-        }
     }
 
     /// Returns the names of the formats that the registry accepts.
@@ -94,8 +76,8 @@ impl Registry {
     }
 
     /// Returns the sorted subjects of a context, by default of the URL's. Those of another one have it in their names.
-    pub async fn subjects(&self, context: Option<&str>, with_deleted: bool) -> Result<Vec<String>> {
-        Ok(self.subject_list(context, with_deleted).await?.names)
+    pub async fn subjects(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<Vec<String>> {
+        Ok(self.subject_list(context, deleted).await?.names)
     }
 
     /// Returns whether a context has any subject.
@@ -105,62 +87,15 @@ impl Registry {
         Ok(!names.is_empty())
     }
 
-    /// Like [`Registry::subjects`], and says whether the registry may have left some out.
-    #[doc(hidden)]
-    pub async fn subject_list(&self, context: Option<&str>, with_deleted: bool) -> Result<SubjectList> {
-        let own = self.context().unwrap_or_else(|| ".".to_owned());
-        let context = context.filter(|context| *context != own);
-        let query = context_query("&subjectPrefix", context);
-
-        let mut names = BTreeSet::new();
-        let mut offset = 0;
-        let mut bytes = 0;
-        let is_repeated = loop {
-            let route = format!("/subjects?deleted={with_deleted}&offset={offset}&limit={PAGE}{query}");
-            let page: Vec<String> = self.get(&route).await?;
-            offset += page.len();
-            bytes += page.iter().map(|name| name.len() + size_of::<String>()).sum::<usize>();
-            if bytes > MAX_LIST_BYTES {
-                let why = format!("the subjects of {} exceed the limit of {} MiB", self.url(), MAX_LIST_BYTES >> 20);
-                return Err(RegistryError::new(RegistryErrorKind::Protocol, why));
-            }
-
-            // A registry may send shorter pages, or all subjects each time.
-            let before = names.len();
-            let is_empty = page.is_empty();
-            names.extend(page);
-            if names.len() == before {
-                break !is_empty;
-            }
-        };
-        let warning = (is_repeated && Self::may_be_cut(names.len())).then(|| {
-            format!(
-                "the registry lists exactly {} subjects and has no further pages, so it may have left some out: if it has \
-                 more, raise its limit, which is apicurio.ccompat.max-subjects in Apicurio",
-                names.len()
-            )
-        });
-
-        // Without a prefix, some registries list all contexts.
-        let own_prefix = in_context(Some(&own), "");
-        let names = names.iter().map(|name| name.strip_prefix(&own_prefix).unwrap_or(name));
-        let names: BTreeSet<&str> = names.filter(|name| context_of(name) == context).collect();
-        Ok(SubjectList { names: names.into_iter().map(str::to_owned).collect(), warning })
-    }
-
-    /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
-    #[doc(hidden)]
-    pub fn may_be_cut(length: usize) -> bool {
-        length > 0 && length.is_multiple_of(100)
-    }
-
     /// Returns the numbers of a subject's versions.
-    pub async fn versions(&self, subject: &str, with_deleted: bool) -> Result<Vec<i32>> {
+    pub async fn versions(&self, subject: &str, deleted: SoftDeleted) -> Result<Vec<i32>> {
+        let with_deleted = deleted == SoftDeleted::Include;
         self.get(&format!("/subjects/{}/versions?deleted={with_deleted}", escaped(subject))).await
     }
 
     /// Returns a version, by default the latest.
-    pub async fn version(&self, subject: &str, version: Option<i32>, with_deleted: bool) -> Result<SubjectVersion> {
+    pub async fn version(&self, subject: &str, version: Option<i32>, deleted: SoftDeleted) -> Result<SubjectVersion> {
+        let with_deleted = deleted == SoftDeleted::Include;
         let version = version.map_or_else(|| "latest".to_owned(), |number| number.to_string());
         let route = format!("/subjects/{}/versions/{version}?deleted={with_deleted}", escaped(subject));
         Ok(SubjectVersion { subject: subject.to_owned(), ..self.get(&route).await? })
@@ -172,27 +107,8 @@ impl Registry {
         self.get(&format!("/schemas/ids/{id}{query}")).await
     }
 
-    /// Returns the subjects that have a version with this id, live or soft-deleted.
-    #[doc(hidden)]
-    pub async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
-        #[derive(Deserialize)]
-        struct Holder {
-            subject: String,
-        }
-
-        let query = context_query("&subject", context);
-        let holders: Vec<Holder> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true{query}")).await?;
-        Ok(holders.into_iter().map(|holder| holder.subject).collect())
-    }
-
     /// Returns a context and an id of the schema with a GUID: in the `preferred` context if it is there.
-    pub async fn id_of_guid(&self, guid: &str, preferred: Option<&str>) -> Result<(String, i32)> {
-        #[derive(Deserialize)]
-        struct ContextId {
-            context: String,
-            id: i32,
-        }
-
+    pub async fn id_of_guid(&self, guid: &str, preferred: Option<&str>) -> Result<ContextId> {
         let ids: Vec<ContextId> = match self.get(&format!("/schemas/guids/{}/ids", escaped(guid))).await {
             // An older registry has no GUIDs.
             Err(error) if error.kind() == RegistryErrorKind::Unsupported => {
@@ -203,7 +119,7 @@ impl Registry {
         };
         let preferred = preferred.map(str::to_owned).or_else(|| self.context()).unwrap_or_else(|| ".".to_owned());
         match ids.into_iter().min_by_key(|candidate| candidate.context != preferred) {
-            Some(best) => Ok((best.context, best.id)),
+            Some(best) => Ok(best),
             None => Err(RegistryError::new(RegistryErrorKind::NotFound, format!("no schema has the GUID {guid}"))),
         }
     }
@@ -273,7 +189,8 @@ impl Registry {
     }
 
     /// Soft-deletes a version or all of them, or permanently deletes what is soft-deleted. Returns their numbers.
-    pub async fn delete(&self, subject: &str, version: Option<i32>, is_permanent: bool) -> Result<Vec<i32>> {
+    pub async fn delete(&self, subject: &str, version: Option<i32>, deletion: Deletion) -> Result<Vec<i32>> {
+        let is_permanent = deletion == Deletion::Permanent;
         let subject = escaped(subject).to_string();
         match version {
             Some(number) => {
@@ -284,8 +201,9 @@ impl Registry {
         }
     }
 
-    /// Returns the config of a scope if it has its own, or with `is_inherited` the one in force.
-    pub async fn config(&self, scope: Option<&str>, is_inherited: bool) -> Result<Option<Config>> {
+    /// Returns the config of a scope if it has its own, or with [`Inherited::Include`] the one in force.
+    pub async fn config(&self, scope: Option<&str>, inherited: Inherited) -> Result<Option<Config>> {
+        let is_inherited = inherited == Inherited::Include;
         let route = format!("{}?defaultToGlobal={is_inherited}", scoped("config", scope));
         let Some(mut config) = if_found(self.get::<Config>(&route).await)? else { return Ok(None) };
         if let Some(level) = config.remove("compatibilityLevel") {
@@ -300,19 +218,21 @@ impl Registry {
         self.set(&scoped("config", scope), config).await
     }
 
-    /// Returns the mode of a scope if it has its own, or with `is_inherited` the one in force.
-    pub async fn mode(&self, scope: Option<&str>, is_inherited: bool) -> Result<Option<String>> {
+    /// Returns the mode of a scope if it has its own, or with [`Inherited::Include`] the one in force.
+    pub async fn mode(&self, scope: Option<&str>, inherited: Inherited) -> Result<Option<String>> {
         #[derive(Deserialize)]
         struct Answer {
             mode: String,
         }
 
+        let is_inherited = inherited == Inherited::Include;
         let route = format!("{}?defaultToGlobal={is_inherited}", scoped("mode", scope));
         Ok(if_found(self.get::<Answer>(&route).await)?.map(|answer| answer.mode))
     }
 
-    /// Sets the mode of a scope. `None` removes it. `is_forced` allows `IMPORT` where there are versions.
-    pub async fn set_mode(&self, scope: Option<&str>, mode: Option<&str>, is_forced: bool) -> Result<()> {
+    /// Sets the mode of a scope. `None` removes it.
+    pub async fn set_mode(&self, scope: Option<&str>, mode: Option<&str>, versions: ExistingVersions) -> Result<()> {
+        let is_forced = versions == ExistingVersions::Allow;
         let route = format!("{}?force={is_forced}", scoped("mode", scope));
         self.set(&route, mode.map(|mode| json!({ "mode": mode })).as_ref()).await
     }
@@ -342,6 +262,98 @@ impl Registry {
             let why = format!("{} does not answer {method} {route} as a schema registry does: {error}", self.url());
             RegistryError::new(RegistryErrorKind::Protocol, why)
         })
+    }
+}
+
+/// Internal methods of [`Registry`] that help to copy or compare registries.
+#[expect(async_fn_in_trait, reason = "callers use the one implementation, whose futures are `Send`")]
+pub trait RegistryExt {
+    /// Returns a clone that keeps to its pace also while the registry rejects nothing.
+    #[must_use]
+    fn in_background(&self) -> Self;
+
+    /// Whether the registry names a cluster of registries, which only Confluent's does.
+    async fn is_confluent(&self) -> Result<bool>;
+
+    /// Like [`Registry::subjects`], and says whether the registry may have left some out.
+    async fn subject_list(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<SubjectList>;
+
+    /// Whether a list has a length that somebody would choose as a limit. No registry says that it has cut a list.
+    fn may_be_cut(length: usize) -> bool;
+
+    /// Returns the subjects that have a version with this id, live or soft-deleted.
+    async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>>;
+}
+
+impl RegistryExt for Registry {
+    fn in_background(&self) -> Self {
+        Self { urgency: Urgency::Background, ..self.clone() }
+    }
+
+    async fn is_confluent(&self) -> Result<bool> {
+        match self.get::<serde_json::Value>("/v1/metadata/id").await {
+            Err(error) if matches!(error.kind(), RegistryErrorKind::Unsupported | RegistryErrorKind::NotFound) => {
+                Ok(false)
+            }
+            answer => Ok(answer?["scope"]["clusters"]["schema-registry-cluster"].is_string()),
+        }
+    }
+
+    async fn subject_list(&self, context: Option<&str>, deleted: SoftDeleted) -> Result<SubjectList> {
+        let with_deleted = deleted == SoftDeleted::Include;
+        let own = self.context().unwrap_or_else(|| ".".to_owned());
+        let context = context.filter(|context| *context != own);
+        let query = context_query("&subjectPrefix", context);
+
+        let mut names = BTreeSet::new();
+        let mut offset = 0;
+        let mut bytes = 0;
+        let is_repeated = loop {
+            let route = format!("/subjects?deleted={with_deleted}&offset={offset}&limit={PAGE}{query}");
+            let page: Vec<String> = self.get(&route).await?;
+            offset += page.len();
+            bytes += page.iter().map(|name| name.len() + size_of::<String>()).sum::<usize>();
+            if bytes > MAX_LIST_BYTES {
+                let why = format!("the subjects of {} exceed the limit of {} MiB", self.url(), MAX_LIST_BYTES >> 20);
+                return Err(RegistryError::new(RegistryErrorKind::Protocol, why));
+            }
+
+            // A registry may send shorter pages, or all subjects each time.
+            let before = names.len();
+            let is_empty = page.is_empty();
+            names.extend(page);
+            if names.len() == before {
+                break !is_empty;
+            }
+        };
+        let warning = (is_repeated && Self::may_be_cut(names.len())).then(|| {
+            format!(
+                "the registry lists exactly {} subjects and has no further pages, so it may have left some out: if it has \
+                 more, raise its limit, which is apicurio.ccompat.max-subjects in Apicurio",
+                names.len()
+            )
+        });
+
+        // Without a prefix, some registries list all contexts.
+        let own_prefix = in_context(Some(&own), "");
+        let names = names.iter().map(|name| name.strip_prefix(&own_prefix).unwrap_or(name));
+        let names: BTreeSet<&str> = names.filter(|name| context_of(name) == context).collect();
+        Ok(SubjectList { names: names.into_iter().map(str::to_owned).collect(), warning })
+    }
+
+    fn may_be_cut(length: usize) -> bool {
+        length > 0 && length.is_multiple_of(100)
+    }
+
+    async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
+        #[derive(Deserialize)]
+        struct Holder {
+            subject: String,
+        }
+
+        let query = context_query("&subject", context);
+        let holders: Vec<Holder> = self.get(&format!("/schemas/ids/{id}/versions?deleted=true{query}")).await?;
+        Ok(holders.into_iter().map(|holder| holder.subject).collect())
     }
 }
 

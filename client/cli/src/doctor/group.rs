@@ -2,7 +2,8 @@
 
 use futures_util::future::join_all;
 use highwater_client::admin::{CommittedOffset, GroupDescription, GroupState};
-use highwater_client::{ClientBuilder, ErrorCode, Prober};
+use highwater_client::internal::Prober;
+use highwater_client::{ClientBuilder, ErrorCode};
 use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::wording;
 use highwater_protocol::message::HeartbeatRequest;
@@ -95,7 +96,7 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     if members.is_empty() {
         return Finding::warning(Check::Members, text).advice("No consumer is running. Start one, and check its log");
     }
-    if described.state() != GroupState::Stable {
+    if described.state != GroupState::Stable {
         let advice = "If this persists, look for members that restart or time out";
         return Finding::warning(Check::Members, text).advice(advice);
     }

@@ -1,7 +1,8 @@
 //! Finds the backups that leave the bucket because of a shorter `remote.delete.delay.ms`.
 
 use highwater_client::Result;
-use highwater_client::admin::{Admin, ClusterBackupState};
+use highwater_client::admin::{Admin, ClusterBackupState, RemoteDetail};
+use highwater_client::internal::AdminSynonymsExt;
 
 use super::settings::{DELETE_DELAY, Layers};
 use super::{Alteration, SOON_MS};
@@ -18,7 +19,7 @@ pub(super) async fn describe(admin: &Admin, alterations: &[Alteration<'_>], now_
     let backups = admin.list_backups().await?;
 
     let mut sentences = Vec::new();
-    let own = backups.clusters.iter().find(|cluster| cluster.state() == ClusterBackupState::Own);
+    let own = backups.clusters.iter().find(|cluster| cluster.state == ClusterBackupState::Own);
     if own.and_then(|cluster| cluster.earliest_ms).is_some_and(expires_soon) {
         let sentence =
             "this deletes earlier backups: records that were trimmed, expired or compacted cannot be restored then";
@@ -51,7 +52,7 @@ async fn lowered_delay_ms(admin: &Admin, alterations: &[Alteration<'_>]) -> Resu
             continue;
         }
 
-        let storage = admin.describe_remote_storage(broker.id, Some(&[]), true).await?;
+        let storage = admin.describe_remote_storage(broker.id, Some(&[]), RemoteDetail::WithBucket).await?;
         if storage.bucket.is_some_and(|bucket| bucket.url.is_some()) {
             delays.extend(after);
         }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
-use highwater_client::{Client, StartFrom, Topic, embedded};
+use highwater_client::admin::OffsetQuery;
+use highwater_client::{Client, StartFrom, Topic, internal};
 use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::image::Image;
 use highwater_core::group::{SavedGroup, SavedOffset};
@@ -113,7 +114,7 @@ impl Pass<'_> {
         }
 
         // The ids are read after the offsets, so that none of those belongs to a topic that was created again.
-        let (metadata, _) = embedded::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
+        let (metadata, _) = internal::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
 
         let mut saved_groups = Vec::new();
         for SourceGroup { id, origin, has_had_consumers, offsets } in groups {
@@ -187,8 +188,8 @@ impl LocalRanges {
         };
         let mut lookups = Vec::new();
         for &((_, partition), topic) in &unknown {
-            lookups.push((topic.to_owned(), partition, StartFrom::Earliest));
-            lookups.push((topic.to_owned(), partition, StartFrom::Latest));
+            lookups.push(OffsetQuery::new(topic, partition, StartFrom::Earliest));
+            lookups.push(OffsetQuery::new(topic, partition, StartFrom::Latest));
         }
         let listed = admin.list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
 
